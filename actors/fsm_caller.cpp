@@ -13,6 +13,7 @@
 #include "actors/logging.hpp"
 #include "persistence/remedy.hpp"
 #include "persistence/shortage.hpp"
+#include "raft/bundle.hpp"
 
 namespace troupe::actors {
 namespace {
@@ -59,7 +60,7 @@ struct caller_state {
 
 using self_pointer = fsm_caller_actor::stateful_pointer<caller_state>;
 
-void answer_applied(caller_state& state, const raft::entry& e, reply r) {
+void answer_applied(caller_state& state, const entry_id& e, reply&& r) {
   while (!state.proposals.empty() && state.proposals.front().index <= e.index) {
     auto waiting = std::move(state.proposals.front());
     state.proposals.pop_front();
@@ -157,11 +158,26 @@ void announce_election(caller_state& state) {
 
 void apply_next(self_pointer self);
 
-/// What is being applied goes back to the front, in order, and comes again after a pause.
+/// Afterwards the first queued entry ends at `last` or earlier.
+void cut_front(caller_state& state, raft::log_index last) {
+  const auto whole = state.queued.front();
+  if (whole->last() <= last) return;
+  state.queued.front() = raft::part_of(whole, next(last));
+  state.queued.push_front(raft::part_of(whole, whole->index, last));
+}
+
+/// What the processor has not applied goes back to the front, in order.
+void take_back(caller_state& state) {
+  for (; !state.applying.empty(); state.applying.pop_back()) {
+    const auto& e = state.applying.back();
+    if (e->last() > state.applied) state.queued.push_front(raft::part_of(e, next(state.applied)));
+  }
+}
+
+/// What is being applied comes again after a pause.
 void try_again_after(self_pointer self, std::chrono::milliseconds pause) {
   auto& state = self->state;
-  state.queued.insert(state.queued.begin(), state.applying.begin(), state.applying.end());
-  state.applying.clear();
+  take_back(state);
   state.is_resting = true;
   self->delayed_send(fsm_caller_actor(self), pause, resume{});
 }
@@ -187,7 +203,7 @@ void hold(self_pointer self, const apply_done& done) {
   if (!done.takes_it_again)
     return self->quit(
         caf::make_error(caf::sec::runtime_error, "out of memory, files or disk space"));
-  state.one_by_one_to = std::max(state.one_by_one_to, state.applying.back()->index);
+  state.one_by_one_to = std::max(state.one_by_one_to, state.applying.back()->last());
   try_again_after(self, state.hold_pause.next());
 }
 
@@ -210,19 +226,16 @@ void batch_applied(self_pointer self, apply_done& done) {
   }
   // Before the callers hear of it: what they ask next finds a member that knows.
   send_urgent(state.options.member, applied{done.applied, self->clock().now() - state.handed_over});
-  std::size_t at = 0;
   auto reply_at = done.replies.begin();
-  for (; at < state.applying.size() && state.applying[at]->index <= done.applied; ++at) {
-    const auto& e = *state.applying[at];
-    state.applied_term = e.term;
-    const bool has_reply = e.type != raft::entry_type::no_op && reply_at != done.replies.end();
-    answer_applied(state, e, has_reply ? std::move(*reply_at++) : reply{});
+  for (const auto& e : state.applying) {
+    for (auto index = e->index; index <= std::min(e->last(), done.applied); index = next(index)) {
+      state.applied_term = e->term;
+      const bool has_reply = e->type != raft::entry_type::no_op && reply_at != done.replies.end();
+      answer_applied(state, {index, e->term}, has_reply ? std::move(*reply_at++) : reply{});
+    }
   }
-  // What the processor left for its next turn goes back to the front, in order.
-  state.queued.insert(state.queued.begin(), state.applying.begin() + static_cast<long>(at),
-                      state.applying.end());
-  state.applying.clear();
   state.applied = done.applied;
+  take_back(state);  // the processor may have left some for its next turn
   serve_ready_queries(state);
   announce_election(state);
   apply_next(self);
@@ -232,17 +245,19 @@ apply_batch take_batch(caller_state& state) {
   apply_batch batch;
   batch.data = state.options.data;
   std::uint64_t bytes = 0;
-  const bool is_one = state.queued.front()->index <= state.one_by_one_to;
-  const auto entries_max = is_one ? 1 : state.options.batch_entries_max;
-  batch.commands.reserve(std::min(entries_max, state.queued.size()));
+  const auto first = state.queued.front()->index;
+  const auto count_max = first <= state.one_by_one_to ? 1 : state.options.batch_entries_max;
+  const auto last = std::min(first + (count_max - 1), state.queued.back()->last());
+  batch.commands.reserve(distance(first, last) + 1);
+  cut_front(state, last);
   while (!state.queued.empty() && !is_own_entry(*state.queued.front()) &&
-         state.applying.size() < entries_max &&
+         state.queued.front()->last() <= last &&
          (state.applying.empty() || state.gate->is_ordinary(*state.queued.front())) &&
          (bytes == 0 || bytes < state.options.batch_bytes_max)) {
     const auto& e = state.queued.front();
     bytes += e->size_bytes();
-    if (is_command(*e)) batch.commands.push_back(state.gate->command_of(*e));
-    batch.last = e->index;
+    if (is_command(*e)) state.gate->add_commands(*e, batch.commands);
+    batch.last = e->last();
     batch.last_term = e->term;
     state.applying.push_back(std::move(state.queued.front()));
     state.queued.pop_front();
@@ -289,11 +304,14 @@ void pass_over_queued(self_pointer self) {
   state.last_late = {};
   auto unknown = reply::refused("the replica on this node has stopped applying; others may not");
   unknown.code = error_code::outcome_unknown;
-  send_urgent(state.options.member, applied{state.queued.back()->index, {}});
+  send_urgent(state.options.member, applied{state.queued.back()->last(), {}});
   for (const auto& e : std::exchange(state.queued, {})) {
     report_own_entry(state.options.member, *state.data, *e);
     if (e->peers) state.data->update([&](replica_facts& f) { f.members = *e->peers; });
-    answer_applied(state, *e, e->peers || skipped_by(*e) ? reply::ok() : unknown);
+    const bool has_effect = e->peers || skipped_by(*e);
+    for (auto index = e->index; index <= e->last(); index = next(index)) {
+      answer_applied(state, {index, e->term}, has_effect ? reply::ok() : reply(unknown));
+    }
   }
   if (state.gate->may_resume()) self->quit(caf::exit_reason::user_shutdown);
 }
@@ -305,6 +323,10 @@ void apply_next(self_pointer self) {
   state.late.handed_over(state.handed_over);
   if (const auto& read = state.data->reload_status(); !read.ok()) {
     return self->quit(caf::make_error(caf::sec::runtime_error, read.message()));
+  }
+  // Crashes and skips name one command, so a bundle that has such a one is applied one by one.
+  if (!state.gate->is_ordinary(*state.queued.front())) {
+    cut_front(state, state.queued.front()->index);
   }
   const auto decided = state.gate->decide(*state.queued.front());
   if (decided == apply_gate::decision::halt) return pass_over_queued(self);
@@ -339,8 +361,7 @@ void end_pause(self_pointer self) {
     if (state.data->monitor().facts().halted.state != codec::replica_state::suspended) {
       return self->quit(caf::exit_reason::user_shutdown);
     }
-    state.queued.insert(state.queued.begin(), state.applying.begin(), state.applying.end());
-    state.applying.clear();
+    take_back(state);
   }
   apply_next(self);
 }
@@ -384,7 +405,7 @@ void take_committed(self_pointer self, raft::entries& entries) {
   if (!may_wait) return apply_next(self);
   // A processor that is busy, or cannot go on, gets them as soon as it is able to.
   if (!state.applying.empty() || state.is_resting) return;
-  state.last_late = state.queued.back()->index;
+  state.last_late = state.queued.back()->last();
   state.next_sweep.set(self, state.options.ticker, state.late.due());
 }
 

@@ -7,6 +7,7 @@
 #include "actors/links/frame_batch.hpp"
 #include "actors/log_output.hpp"
 #include "actors/logging.hpp"
+#include "codec/feature.hpp"
 #include "codec/raft_codec.hpp"
 #include "persistence/group_agreement.hpp"
 #include "persistence/member_loading.hpp"
@@ -97,11 +98,12 @@ void release_replies(const writer_state& state) {
   }
 }
 
-/// The highest level that the queued entries agree on.
+/// The highest level that the queued entries agree on, or need.
 codec::group_level level_of(const std::vector<append_job>& queued) {
   auto highest = codec::group_level::level_0;
   for (const auto& job : queued) {
     for (const auto& e : job.write->entries) {
+      if (e->count > 1) highest = std::max(highest, codec::level_of(codec::feature::bundles));
       if (e->type != raft::entry_type::level) continue;
       if (const auto said = codec::decode_agreement(e->data.view())) {
         highest = std::max(highest, said->level);

@@ -6,6 +6,7 @@
 
 #include "codec/big_endian.hpp"
 #include "codec/checksum.hpp"
+#include "raft/bundle.hpp"
 
 namespace troupe::codec {
 namespace {
@@ -56,9 +57,12 @@ std::uint64_t checksum_of(const raft::entry& e) {
   fixed[16] = static_cast<char>(e.type);
   // The payload's own hash instead of the payload: one pass over it, and none of it is copied.
   store_big_endian(checksum64(e.data.view()), fixed + 17);
-  const std::uint64_t sum = e.peers
-                                ? checksum64({fixed, fixed_bytes}, encode_configuration(*e.peers))
-                                : checksum64({fixed, fixed_bytes});
+  std::string tail = e.peers ? encode_configuration(*e.peers) : std::string();
+  if (e.count > 1) {
+    tail.resize(sizeof(e.count));
+    store_big_endian(e.count, tail.data());
+  }
+  const std::uint64_t sum = checksum64({fixed, fixed_bytes}, tail);
   return sum == 0 ? 1 : sum;
 }
 
@@ -84,10 +88,11 @@ raft::configuration take_configuration(cursor& c) {
 
 [[gnu::flatten]] void pack_entry(string_packer& p, const raft::entry& e) {
   const auto data_bytes = static_cast<std::uint32_t>(e.data.size());
+  const bool is_bundle = e.count > 1;
   entry_head head;
   msgpack::packer<entry_head>(head)
-      .pack_array(e.peers ? 7 : 6)
-      .pack_uint64(entry_version)
+      .pack_array(e.peers || is_bundle ? 7 : 6)
+      .pack_uint64(is_bundle ? bundle_version : entry_version)
       .pack_uint64(e.term.value())
       .pack_uint64(e.index.value())
       .pack_uint8(static_cast<std::uint8_t>(e.type))
@@ -96,13 +101,16 @@ raft::configuration take_configuration(cursor& c) {
   p.pack_bin_body(head.bytes.data(), head.size).pack_bin_body(e.data.view().data(), data_bytes);
   if (e.peers) {
     pack_configuration(p, *e.peers);
+  } else if (is_bundle) {
+    p.pack_uint32(e.count);
   }
 }
 
 raft::entry_ptr take_entry(cursor& c, const std::shared_ptr<const void>& owner) {
   const std::uint32_t fields = c.array("entry", 6, 7);
-  if (c.number("entry.version") != entry_version) {
-    c.refuse("entry.version", "must be " + std::to_string(entry_version));
+  const auto version = c.number("entry.version");
+  if (version != entry_version && (version != bundle_version || fields != 7)) {
+    c.refuse("entry.version", "must be 1, or 2 in a bundle");
   }
   auto e = std::make_shared<raft::entry>();
   e->term = raft::term{c.number("entry.term")};
@@ -111,7 +119,12 @@ raft::entry_ptr take_entry(cursor& c, const std::shared_ptr<const void>& owner) 
       c.number("entry.type", static_cast<std::uint64_t>(raft::entry_type::founding)));
   e->checksum = c.number("entry.checksum");
   e->data = part_of(owner, c.binary("entry.data"));
-  if (fields == 7) {
+  if (version == bundle_version) {
+    e->count = static_cast<std::uint32_t>(c.number("entry.count", UINT32_MAX));
+    if (c.ok() && (e->count < 2 || !has_valid_count(*e))) {
+      c.refuse("entry.count", "must be the number of the bundle's commands, and at least 2");
+    }
+  } else if (fields == 7) {
     e->peers = take_configuration(c);
   }
   if (c.ok() && (e->term.is_none() || e->index.is_none() || e->type == raft::entry_type{})) {

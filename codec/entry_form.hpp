@@ -14,6 +14,7 @@ namespace troupe::codec {
 
 // On disk and on the wire: a new form gets a new number, and the old one stays readable.
 constexpr std::uint64_t entry_version = 1;
+constexpr std::uint64_t bundle_version = 2;
 
 /// What a tape of one configuration, and of one entry without one, may hold.
 constexpr std::size_t configuration_tokens_max = 6 + 4 * std::size_t{configuration_nodes_max};

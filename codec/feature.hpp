@@ -49,6 +49,8 @@ enum class feature : std::uint8_t {
   named_missing_values = 5,
   /// A leader announces a commit index with a message that gets no response.
   commit_notices = 6,
+  /// One log entry can hold several commands, each at an index of its own.
+  bundles = 7,
 
   // ---- the cluster ------------------------------------------------------------------------------
   /// The directory places groups on nodes, and configuration entries carry its generations.

@@ -10,7 +10,6 @@
 #include "codec/entry_form.hpp"
 #include "codec/invariant.hpp"
 #include "codec/packing.hpp"
-#include "codec/prefetch.hpp"
 #include "codec/tape.hpp"
 
 namespace troupe::codec {
@@ -144,11 +143,8 @@ void pack(string_packer& p, const raft::entries& entries) {
     broken_invariant("an append request holds more than append_entries_max entries");
   }
   p.pack_array(static_cast<std::uint32_t>(entries.size()));
-  for (std::size_t i = 0; i < entries.size(); ++i) {
-    if (i + prefetch_distance < entries.size()) {
-      prefetch(entries[i + prefetch_distance]->data.view());
-    }
-    pack_entry(p, *entries[i]);
+  for (const auto& e : entries) {
+    pack_entry(p, *e);
   }
 }
 
@@ -191,6 +187,7 @@ void take_entries(const source& s, const char* name, raft::log_index previous, r
       s.from.refuse(name, "index " + to_string(e->index) + ", expected " + to_string(wanted));
       break;
     }
+    wanted = e->last();
     to.push_back(std::move(e));
   }
 }

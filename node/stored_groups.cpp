@@ -20,8 +20,7 @@ raft::log_index last_command_in(const persistence::log_store& log, raft::group_i
   for (auto index = last; index > applied; index = previous(index)) {
     const auto read = log.read(group, index, index, 1);
     if (!read) return index;
-    const auto type = read->front()->type;
-    if (type == raft::entry_type::data || type == raft::entry_type::session) return index;
+    if (is_command(read->front()->type)) return index;
   }
   return {};
 }

@@ -418,15 +418,19 @@ log_store::impl::found_places log_store::impl::find(raft::group_id group, log_in
   if (log == nullptr || !log->holds(first)) return found;
   std::uint64_t bytes = 0;
   segment_number segment = 0;
-  // An entry counts for its form less 8 bytes, or more: where bytes_max ends the read a few too
-  // many are found, never too few.
-  for (auto i = first; i <= std::min(last, log->last()) && bytes <= bytes_max; i = next(i)) {
+  // `bytes` estimates entry::size_bytes() from below, unless a bundle has been truncated. So where
+  // bytes_max ends the read, a few too many are found.
+  last = std::min(last, log->last());
+  for (auto i = first; i <= last && bytes <= bytes_max; i = first + found.places.size()) {
     const auto& place = log->place(i);
     if (place.segment != std::exchange(segment, place.segment)) {
       found.files.emplace(segment, contents_.segments.at(segment).file);
     }
-    found.places.push_back(place);
+    const auto count = distance(i, std::min(last, log->end_of_entry(i))) + 1;
+    found.places.insert(found.places.end(), count, place);
+    if (i == first) continue;  // it may be a bundle of which little is wanted
     bytes += place.bytes - std::min<std::uint64_t>(place.bytes, 8);
+    bytes += (count - 1) * raft::entry_overhead_bytes;
   }
   return found;
 }
@@ -440,10 +444,9 @@ raft::expected<raft::entries, status> log_store::impl::read(raft::group_id group
                                                       to_string(first) + " is not in the log"));
   }
   raft::entries entries;
-  entries.reserve(found.places.size());
   std::uint64_t bytes = 0;
   auto read = read_entries(directory_, found.files, {group, first, found.places},
-                           [&](raft::entry_ptr entry, std::string_view) {
+                           [&](raft::entry_ptr entry) {
                              bytes += entry->size_bytes();
                              if (!entries.empty() && bytes > bytes_max) return false;
                              entries.push_back(std::move(entry));

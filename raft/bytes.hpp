@@ -28,6 +28,8 @@ class bytes {
   [[nodiscard]] std::string_view view() const { return view_; }
   [[nodiscard]] std::size_t size() const { return view_.size(); }
   [[nodiscard]] bool empty() const { return view_.empty(); }
+  /// Shares the buffer. `within` must lie in view().
+  [[nodiscard]] bytes part(std::string_view within) const { return {owner_, within}; }
 
   friend bool operator==(const bytes& a, const bytes& b) { return a.view_ == b.view_; }
 

@@ -57,7 +57,7 @@ void core::fetched_to_replicate(const fetch& request, entries found) {
     for (const auto& e : found) {
       bytes += e->size_bytes();
     }
-    const auto count = found.size();
+    const auto count = index_count(found);
     post_append(*p, {before, *before_term, log_.commit(), std::move(found)}, bytes);
     p->sent(count, bytes);
   }

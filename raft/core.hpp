@@ -192,9 +192,12 @@ class core {
   /// Every member understands commit_notice. Until this call, a leader sends an empty append
   /// instead, to which each follower responds.
   void allow_commit_notices() { may_send_commit_notices_ = true; }
+  /// Every member and its host understands bundles (bundle.hpp). Until this call, a leader makes an
+  /// entry of each command.
+  void allow_bundles() { may_bundle_ = true; }
 
   // ---- requests ---------------------------------------------------------------------------
-  /// Appends one entry for each element, of type data or session. All are accepted or none.
+  /// Appends the commands at consecutive indexes. All are accepted or none.
   expected<proposed, refusal> propose(std::span<const bytes> commands,
                                       std::optional<term> expected_term = std::nullopt,
                                       entry_type type = entry_type::data);
@@ -391,7 +394,8 @@ class core {
   // ---- proposing.cpp ----------------------------------------------------------------------
   /// Why this member takes no proposal now.
   [[nodiscard]] std::optional<refusal> refuse_proposal(std::optional<term> expected) const;
-  void append_own(entry_type type, bytes data, std::optional<configuration> peers);
+  void append_own(entry_type type, bytes data, std::optional<configuration> peers,
+                  std::uint32_t count = 1);
   void append_entry(entry_ptr e);
 
   // ---- reconfiguring.cpp ------------------------------------------------------------------
@@ -453,6 +457,7 @@ class core {
   bool is_quiesced_ = false;
   bool is_storage_stalled_ = false;
   bool may_send_commit_notices_ = false;
+  bool may_bundle_ = false;
   bool has_voted_ = false;             ///< for another member, whose outcome is not known yet
   std::vector<node_id> disconnected_;  ///< as link_changed() has reported
   std::uint64_t promised_until_ = 0;  ///< lease reads: until then no election of ours, no vote

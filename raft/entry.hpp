@@ -24,7 +24,12 @@ enum class entry_type : std::uint8_t {
   founding = 7,       ///< fixes the initial voters of another group; from level 2
 };
 
-/// What an entry counts for beside its data.
+/// Whether entries of this type go to the processor.
+constexpr bool is_command(entry_type type) {
+  return type == entry_type::data || type == entry_type::session;
+}
+
+/// What each index of an entry counts for beside the data.
 inline constexpr std::uint64_t entry_overhead_bytes = 32;
 
 struct entry {
@@ -38,14 +43,25 @@ struct entry {
   /// XXH3-64 over term, index, type, data and peers; 0 in an entry that a core without
   /// core_options::checksum_of has created.
   std::uint64_t checksum = 0;
+  /// The number of indexes that it covers, from `index` on. With more than one, the entry is a
+  /// bundle (bundle.hpp), and `data` has a command for each.
+  std::uint32_t count = 1;
 
+  [[nodiscard]] log_index last() const { return index + (count - 1); }
   /// What the entry counts for in every byte limit.
-  [[nodiscard]] std::uint64_t size_bytes() const { return data.size() + entry_overhead_bytes; }
+  [[nodiscard]] std::uint64_t size_bytes() const {
+    return data.size() + count * entry_overhead_bytes;
+  }
 
   friend bool operator==(const entry&, const entry&) = default;
 };
 
 using entry_ptr = std::shared_ptr<const entry>;
 using entries = std::vector<entry_ptr>;
+
+/// The number of indexes that these consecutive entries cover.
+inline std::uint64_t index_count(const entries& all) {
+  return all.empty() ? 0 : distance(all.front()->index, all.back()->last()) + 1;
+}
 
 }  // namespace troupe::raft

@@ -1,6 +1,7 @@
 // Raft §5.3 and §7, the follower's side.
 #include <algorithm>
 
+#include "raft/bundle.hpp"
 #include "raft/core.hpp"
 
 namespace troupe::raft {
@@ -16,8 +17,12 @@ bool core::contradicts(const append_request& r) const {
   const auto committed = std::find_if(r.entries.begin(), r.entries.end(),
                                       [this](const auto& e) { return e->index > log_.commit(); });
   return differs(r.previous_index, r.previous_term) ||
-         std::any_of(r.entries.begin(), committed,
-                     [&](const auto& e) { return differs(e->index, e->term); });
+         std::any_of(r.entries.begin(), committed, [&](const auto& e) {
+           // Terms never fall, so the two ends of what we have committed of a bundle decide.
+           const log_index last = std::min(e->last(), log_.commit());
+           const log_index first = std::min(std::max(e->index, log_.base()), last);
+           return differs(first, e->term) || differs(last, e->term);
+         });
 }
 
 bool core::contradicts(const snapshot_point& point) const {
@@ -83,7 +88,7 @@ void core::receive(const message& m, append_request& r) {
     reject(m.from, r);
     return;
   }
-  const log_index verified = r.previous_index + r.entries.size();
+  const log_index verified = r.previous_index + index_count(r.entries);
   append_from_leader(r);
   // Not further than this request has verified: behind it our log may differ from the leader's.
   commit_to(std::min(r.commit, verified));
@@ -107,10 +112,15 @@ void core::reject(node_id leader, const append_request& r) {
 // less than our log must not.
 void core::append_from_leader(append_request& r) {
   const auto fresh = std::find_if(r.entries.begin(), r.entries.end(), [this](const entry_ptr& e) {
-    return !log_.holds(e->index, e->term);
+    return !log_.holds(e->last(), e->term);
   });
   if (fresh == r.entries.end()) {
     return;
+  }
+  if (const entry& e = **fresh; log_.holds(e.index, e.term)) {
+    // We hold the start of this bundle, and may have acknowledged it.
+    const log_index held = log_.last_not_above(std::min(e.last(), log_.last()), e.term).first;
+    *fresh = part_of(*fresh, next(held));
   }
   if ((*fresh)->index <= log_.last()) {
     truncate_from((*fresh)->index);

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <limits>
 
+#include "raft/bundle.hpp"
 #include "raft/invariant.hpp"
 #include "raft/restored_state.hpp"
 
@@ -27,9 +28,14 @@ bool log::is_matched_by(log_index last_index, raft::term last_term) const {
 
 void log::append(entry_ptr e) {
   RAFT_CHECK(e->index == next(last()), "a log has no gaps");
-  terms_.extend(e->index, e->term);
+  terms_.extend(e->last(), e->term);
+  cache(std::move(e));
+}
+
+void log::cache(entry_ptr e) {
+  const auto through = e->last();
   appended_bytes_ += e->size_bytes();
-  slots_.push_back({std::move(e), appended_bytes_});
+  slots_.push_back({std::move(e), through, appended_bytes_});
 }
 
 void log::truncate_from(log_index index) {
@@ -37,10 +43,15 @@ void log::truncate_from(log_index index) {
   if (index > last()) {
     return;
   }
-  while (!slots_.empty() && slots_.back().held->index >= index) {
+  entry_ptr removed;
+  while (!slots_.empty() && slots_.back().last >= index) {
+    removed = std::move(slots_.back().held);
     slots_.pop_back();
   }
   appended_bytes_ = slots_.empty() ? evicted_bytes_ : slots_.back().end;
+  if (removed && std::max(removed->index, cached_from_) < index) {
+    cache(part_of(removed, cached_from_, previous(index)));
+  }
   cached_from_ = std::min(cached_from_, index);
   terms_.truncate_from(index);
   forget_written_behind(previous(index));
@@ -76,7 +87,7 @@ void log::compact_to(log_index index) {
   }
   RAFT_CHECK(index <= applied_, "only applied entries may be compacted");
   terms_.compact_to(index);
-  while (!slots_.empty() && slots_.front().held->index <= index) {
+  while (!slots_.empty() && slots_.front().last <= index) {
     evicted_bytes_ = slots_.front().end;
     slots_.pop_front();
   }
@@ -85,34 +96,33 @@ void log::compact_to(log_index index) {
 
 // ---- entries --------------------------------------------------------------------------------
 
-const log::slot& log::slot_at(log_index index) const {
-  return slots_[distance(cached_from_, index)];
+// The slot that covers `index`, or else the first one after it.
+std::deque<log::slot>::const_iterator log::slot_of(log_index index) const {
+  return std::ranges::lower_bound(slots_, index, {}, &slot::last);
 }
 
+// A bundle counts as a whole if any of it comes after `index`.
 std::uint64_t log::bytes_behind(log_index index) const {
-  return next(index) <= cached_from_ ? cached_bytes() : appended_bytes_ - slot_at(index).end;
+  const auto first = slot_of(next(index));
+  return appended_bytes_ - (first == slots_.begin() ? evicted_bytes_ : std::prev(first)->end);
 }
 
 entries log::slice(log_index first, log_index last, std::uint64_t bytes_max) const {
   RAFT_CHECK(is_cached(first) && last <= this->last(), "a slice lies within the cached window");
-  const auto begin = slots_.begin() + static_cast<std::ptrdiff_t>(distance(cached_from_, first));
-  const std::uint64_t start = begin->end - begin->held->size_bytes();
-  auto end = begin + static_cast<std::ptrdiff_t>(distance(first, last)) + 1;
-  if (std::prev(end)->end - start > bytes_max) {
-    end = std::upper_bound(std::next(begin), end, start + bytes_max,
-                           [](std::uint64_t limit, const slot& s) { return limit < s.end; });
+  auto at = slot_of(first);
+  const std::uint64_t start = at->end - at->held->size_bytes();
+  entries found{part_of(at->held, first, last)};
+  while (at->last < last && (++at)->end - start <= bytes_max) {
+    found.push_back(part_of(at->held, first, last));
   }
-  entries found;
-  found.reserve(static_cast<std::size_t>(end - begin));
-  // Counting a reference waits for its cache line. Asking for all first lets those waits overlap.
-  std::for_each(begin, end, [](const slot& s) { __builtin_prefetch(s.held.get(), 1); });
-  std::transform(begin, end, std::back_inserter(found), [](const slot& s) { return s.held; });
   return found;
 }
 
 bool log::confirms(const entries& found) const {
   for (std::size_t i = 0; i < found.size(); ++i) {
-    if (found[i]->index != found.front()->index + i || !holds(found[i]->index, found[i]->term)) {
+    const entry& e = *found[i];
+    const bool follows = i == 0 || e.index == next(found[i - 1]->last());
+    if (!follows || !holds(e.index, e.term) || !holds(e.last(), e.term)) {
       return false;
     }
   }
@@ -133,12 +143,12 @@ void log::evict() {
          cached_bytes() > (cached_from_ <= spare_to_ ? keep_spare : limits_.cached_bytes_max)) {
     const bool crowded = cached_bytes() > keep_unapplied;
     const log_index evictable = std::min(stable_, crowded ? commit_ : applied_);
-    if (cached_from_ > evictable) {
+    if (slots_.front().last > evictable) {
       break;
     }
     evicted_bytes_ = slots_.front().end;
+    cached_from_ = next(slots_.front().last);
     slots_.pop_front();
-    cached_from_ = next(cached_from_);
   }
 }
 
@@ -190,12 +200,12 @@ entries log::hand_out(std::uint64_t bytes_max) {
 
 void log::handed_out(const entries& found) {
   RAFT_CHECK(found.front()->index == next(applying_), "entries are delivered once, in order");
-  RAFT_CHECK(found.back()->index <= appliable(), "only durable, committed entries are delivered");
+  RAFT_CHECK(found.back()->last() <= appliable(), "only durable, committed entries are delivered");
   std::uint64_t bytes = 0;
   for (const auto& e : found) {
     bytes += e->size_bytes();
   }
-  applying_ = found.back()->index;
+  applying_ = found.back()->last();
   window_.handed_out(applying_, bytes);
 }
 

@@ -59,6 +59,7 @@ class log {
   /// The first index whose entry, and every entry behind it, is in memory; last + 1 when none is.
   [[nodiscard]] log_index cached_from() const { return cached_from_; }
   /// From `first`, which is cached, up to `last`: at least one entry, then as `bytes_max` allows.
+  /// Bundles are cut at those two indexes.
   [[nodiscard]] entries slice(log_index first, log_index last, std::uint64_t bytes_max) const;
   [[nodiscard]] std::uint64_t cached_bytes() const { return appended_bytes_ - evicted_bytes_; }
   [[nodiscard]] std::uint64_t uncommitted_bytes() const { return bytes_behind(commit_); }
@@ -94,6 +95,7 @@ class log {
  private:
   struct slot {
     entry_ptr held;
+    log_index last;     ///< of `held`; a search then touches no entry
     std::uint64_t end;  ///< appended_bytes_ right behind this entry
   };
   struct write_in_flight {
@@ -101,14 +103,15 @@ class log {
     log_index last;  ///< what this write can make stable
   };
 
-  [[nodiscard]] const slot& slot_at(log_index index) const;
+  [[nodiscard]] std::deque<slot>::const_iterator slot_of(log_index index) const;
+  void cache(entry_ptr e);
   [[nodiscard]] std::uint64_t bytes_behind(log_index index) const;
   void forget_written_behind(log_index index);
   void evict();
 
   log_limits limits_;
   term_runs terms_;
-  std::deque<slot> slots_;            ///< entries [cached_from_, last]
+  std::deque<slot> slots_;            ///< cover [cached_from_, last]; the first may begin earlier
   log_index cached_from_;             ///< evicted entries are stable and committed
   log_index spare_to_;                ///< nobody lacks what stands up to here
   std::uint64_t appended_bytes_ = 0;  ///< of all entries that were ever cached

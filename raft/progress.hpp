@@ -87,7 +87,7 @@ class progress {
   /// Until the host has one, the snapshot's index is not known and none.
   void become_snapshot(log_index snapshot);
 
-  /// An append with `count` entries left for the follower.
+  /// An append that covers `count` indexes left for the follower.
   void sent(std::uint64_t count, std::uint64_t bytes);
   /// The follower's log matches up to `index`. False when that is no news.
   bool accepted(log_index index);

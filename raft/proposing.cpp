@@ -1,4 +1,5 @@
 // Entries that a leader adds to its log.
+#include "raft/bundle.hpp"
 #include "raft/core.hpp"
 #include "raft/invariant.hpp"
 
@@ -45,8 +46,12 @@ expected<proposed, refusal> core::propose(std::span<const bytes> commands,
     return unexpected{refuse(refusal_code::overloaded)};
   }
   const log_index first = next(log_.last());
-  for (const auto& c : commands) {
-    append_own(type, c, std::nullopt);
+  const bool bundles = may_bundle_ && is_command(type);
+  for (auto rest = commands; !rest.empty();) {
+    const auto count = bundles ? count_for_entry(rest, options_.append_bytes_max) : 1;
+    append_own(type, data_for_entry(rest.first(count)), std::nullopt,
+               static_cast<std::uint32_t>(count));
+    rest = rest.subspan(count);
   }
   if (!commands.empty()) {
     disturb();
@@ -55,13 +60,15 @@ expected<proposed, refusal> core::propose(std::span<const bytes> commands,
   return proposed{.term = hard_.term, .first = first, .last = log_.last()};
 }
 
-void core::append_own(entry_type type, bytes data, std::optional<configuration> peers) {
+void core::append_own(entry_type type, bytes data, std::optional<configuration> peers,
+                      std::uint32_t count) {
   auto e = std::make_shared<entry>();
   e->term = hard_.term;
   e->index = next(log_.last());
   e->type = type;
   e->data = std::move(data);
   e->peers = std::move(peers);
+  e->count = count;
   e->checksum = options_.checksum_of == nullptr ? 0 : options_.checksum_of(*e);
   append_entry(std::move(e));
 }

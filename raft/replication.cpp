@@ -200,7 +200,7 @@ bool core::send_append(progress& p, bool even_if_empty) {
   if (batch.empty() && !even_if_empty) {
     return false;
   }
-  const auto count = batch.size();
+  const auto count = index_count(batch);
   post_append(p, {before, *before_term, log_.commit(), std::move(batch)}, bytes);
   p.sent(count, bytes);
   p.asked_at = now_;
@@ -220,7 +220,7 @@ void core::post_append(progress& p, append_request r, std::uint64_t bytes) {
   p.told_commit = r.commit;
   if (p.outbox_epoch == output_epoch_) {
     auto& newest = std::get<append_request>(out_.messages[p.outbox_at].body);
-    const bool continues = newest.previous_index + newest.entries.size() == r.previous_index;
+    const bool continues = newest.previous_index + index_count(newest.entries) == r.previous_index;
     if (continues && p.outbox_bytes + bytes <= options_.append_bytes_max) {
       newest.commit = r.commit;
       newest.entries.insert(newest.entries.end(), std::make_move_iterator(r.entries.begin()),

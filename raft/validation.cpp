@@ -6,6 +6,8 @@
 #include <variant>
 #include <vector>
 
+#include "raft/bundle.hpp"
+
 namespace troupe::raft {
 
 namespace {
@@ -31,14 +33,14 @@ bool is_valid_append(const append_request& r, term sender_term) {
     return false;
   }
   for (const auto& e : r.entries) {
-    if (e == nullptr || e->index != next(index) || e->term < t) {
+    if (e == nullptr || e->index != next(index) || e->term < t || !has_valid_count(*e)) {
       return false;
     }
     const auto& peers = e->peers;
     if (e->type == entry_type::configuration && !(peers && is_valid_configuration(*peers))) {
       return false;
     }
-    index = e->index;
+    index = e->last();
     t = e->term;
   }
   return t <= sender_term;

@@ -5,6 +5,7 @@
 
 #include "actors/applying/control_entry.hpp"
 #include "actors/logging.hpp"
+#include "raft/bundle.hpp"
 
 namespace troupe::actors {
 
@@ -63,6 +64,22 @@ apply_gate::decision apply_gate::decide(const raft::entry& next) {
   if (!monitor.suspends(id)) return decided_.contains(id) ? decision::skip : decision::apply;
   state_->update([&](replica_facts& f) { f.halted_in = in; });
   return halt(replica_state::suspended, next);
+}
+
+bool apply_gate::is_marked(const raft::entry& e) const {
+  const auto has_one = [&e](const std::set<entry_id>& marks) {
+    return std::any_of(marks.lower_bound({e.index, e.term}), marks.upper_bound({e.last(), e.term}),
+                       [&e](const entry_id& mark) { return mark.term == e.term; });
+  };
+  return has_one(decided_) || has_one(crashed_);
+}
+
+void apply_gate::add_commands(const raft::entry& e, std::vector<command>& to) const {
+  const bool in_session = e.type == raft::entry_type::session;
+  raft::command_reader commands(e);
+  for (auto index = e.index; index <= e.last(); index = next(index)) {
+    to.push_back({index, e.term, e.data.part(commands.next()), in_session, version_, level_});
+  }
 }
 
 void apply_gate::log_skip(const raft::entry& e) const {

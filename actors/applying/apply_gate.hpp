@@ -8,6 +8,7 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "actors/applying/monitored_state.hpp"
 #include "raft/entry.hpp"
@@ -15,7 +16,7 @@
 namespace troupe::actors {
 
 inline bool is_command(const raft::entry& e) {
-  return e.type == raft::entry_type::data || e.type == raft::entry_type::session;
+  return is_command(e.type);
 }
 
 class apply_gate {
@@ -32,13 +33,11 @@ class apply_gate {
     return !is_command(e) || (supported_.contains(version_) && !is_marked(e));
   }
   enum class decision : std::uint8_t { apply, skip, halt };
-  /// `next` is the entry after the last applied one.
+  /// `next` is the entry after the last applied one. It is a bundle only if it is ordinary.
   decision decide(const raft::entry& next);
 
-  /// What the processor gets for an entry that is a command.
-  [[nodiscard]] command command_of(const raft::entry& e) const {
-    return {e.index, e.term, e.data, e.type == raft::entry_type::session, version_, level_};
-  }
+  /// Adds what the processor gets for an entry that has commands.
+  void add_commands(const raft::entry& e, std::vector<command>& to) const;
   /// Records the skip of a command that the processor does not see.
   reply skip(persistence::state_batch& own, const raft::entry& e) const;
   /// For a skipped command that the processor does see: has the batch that applies it record the
@@ -51,9 +50,7 @@ class apply_gate {
   [[nodiscard]] bool may_resume() const;
 
  private:
-  [[nodiscard]] bool is_marked(const raft::entry& e) const {
-    return decided_.contains({e.index, e.term}) || crashed_.contains({e.index, e.term});
-  }
+  [[nodiscard]] bool is_marked(const raft::entry& e) const;
   void log_skip(const raft::entry& e) const;
   decision halt(codec::replica_state why, const raft::entry& at);
   [[nodiscard]] bool comes_too_late(const raft::entry& e) const;

@@ -22,7 +22,7 @@ class late_apply {
 
   /// True if these entries and the queued ones may wait until due().
   [[nodiscard]] bool may_wait(const raft::entries& committed, time_point now) {
-    entries_ += committed.size();
+    entries_ += index_count(committed);
     if (now >= due_ || now < read_until_ || entries_ >= entries_max) return false;
     for (const auto& e : committed) {
       if (e->type != raft::entry_type::data) return false;

@@ -86,9 +86,15 @@ monitored_write::monitored_write(std::shared_ptr<monitored_state> state)
 }
 
 void monitored_write::put(std::string_view key, std::string_view value) {
+  // First, because hashing what was just copied waits for that copy to reach the cache.
+  const auto key_hash = digests_.is_enabled ? codec::checksum64(key) : 0;
+  const auto value_hash = digests_.is_enabled ? codec::checksum64(value) : 0;
   stored_->put(key, value);
   if (!digests_.is_enabled) return;
-  writes_.push_back({codec::checksum64(key), writes_.size(), codec::checksum64(value)});
+  auto& added = writes_.emplace_back();
+  added.key = key_hash;
+  added.position = writes_.size() - 1;
+  added.value = value_hash;
 }
 
 void monitored_write::erase(std::string_view key) {

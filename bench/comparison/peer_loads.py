@@ -93,7 +93,7 @@ def sample_of(found: Any, cpu_us: float) -> Sample:
             "failures": sum(found["errors"].values())}
 
 
-def puts(target: str) -> Load:
+def puts(target: str, clients: int = BUSY) -> Load:
     """`target` is native, http or etcd. All requests go to the leader."""
     def measure(turn: Turn) -> Sample:
         program = [turn.args.apps / "troupe-bench", "--target", target]
@@ -101,7 +101,7 @@ def puts(target: str) -> Load:
             program = [turn.args.peers / "etcd" / "load"]
         endpoints = turn.cluster.peer_endpoints if target == "native" else turn.cluster.endpoints
         before_s = cluster_pool.cpu_seconds(turn.pids)
-        found = turn.output_of(*program, "--endpoints", ",".join(endpoints), "--clients", BUSY,
+        found = turn.output_of(*program, "--endpoints", ",".join(endpoints), "--clients", clients,
                                "--keys", KEYS, "--output", "json", *turn.times,
                                *([] if target == "native" else ["--leader"]))
         operations = max(found["per_second"] * (turn.args.seconds + turn.warmup_s), 1)

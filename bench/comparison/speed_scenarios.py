@@ -56,6 +56,8 @@ COMPARISONS = {
         "calls": Row(CALLS, "now", "before", at_most=0.55, figure="cpu_us"),
         "calls-256": Row(CALLS._replace(name="calls on 256 shards"),
                          "now, 256 shards", "before, 256 shards", 1.6),
+        "calls-256-deep": Row(CALLS._replace(name="4,096 calls on 256 shards", clients=4_096),
+                              "now, 256 shards", "before, 256 shards", 1.5),
         "keyed": Row(HTTP_CALLS._replace(name="keyed calls", operation="keyed"), "now", "before"),
         "map": Row(LARGE._replace(name="100 KB map", operation="large_map"), "now", "before", 5),
         "string": Row(LARGE._replace(name="100 KB string", operation="large_string"),

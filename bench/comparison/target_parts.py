@@ -140,6 +140,8 @@ def server(contest: Contest, systems: Systems, loads: Loads) -> None:
     rates: dict[str, tuple[Callable[[str], Any], Load]]
     rates = {"C++ calls": (systems.cpp_actors, loads.calls()),
              "native puts": (systems.trouped, loads.of_peers(peer_loads.puts("native"))),
+             "4,096 native puts": (systems.trouped,
+                                   loads.of_peers(peer_loads.puts("native", 4_096))),
              "HTTP puts": (systems.trouped, loads.of_peers(peer_loads.puts("http"))),
              **{f"Nacos {name}": (systems.trouped, loads.of_peers(peer_loads.nacos(name)))
                 for name in NACOS_LOADS}}

@@ -16,6 +16,7 @@
 #include "durable/shard/storage/restore_mark.hpp"
 #include "durable/shard/types/type_options.hpp"
 #include "durable/trace_link.hpp"
+#include "raft/bundle.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -238,8 +239,9 @@ void app_replica::attempted(const effect_attempt& effect, const attempt_result& 
 
 /// HTTP routes use the stored schema without a query.
 bool app_replica::may_apply_late(const raft::entries& committed) const {
-  return polls().size() == 0 && std::ranges::none_of(committed, [](const auto& e) {
-           return operation_of(e->data.view()) == operation::declare;
+  const auto declares = [](auto command) { return operation_of(command) == operation::declare; };
+  return polls().size() == 0 && std::ranges::none_of(committed, [&](const auto& e) {
+           return raft::any_command(*e, declares);
          });
 }
 

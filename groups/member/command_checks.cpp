@@ -5,6 +5,7 @@
 
 #include "codec/session_codec.hpp"
 #include "persistence/database/cluster_records.hpp"
+#include "raft/bundle.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -53,8 +54,9 @@ bool lacks_space_for(const replica_parts& replica, const raft::message& message)
   const auto* append = std::get_if<raft::append_request>(&message.body);
   return append != nullptr && std::ranges::any_of(append->entries, [&](const auto& e) {
            const bool in_session = e->type == raft::entry_type::session;
-           return (in_session || e->type == raft::entry_type::data) &&
-                  !may_use_reserve(replica, e->data, in_session, false);
+           return is_command(e->type) && raft::any_command(*e, [&](std::string_view command) {
+                    return !may_use_reserve(replica, e->data.part(command), in_session, false);
+                  });
          });
 }
 

@@ -19,7 +19,8 @@ void log_compaction::loaded(std::uint64_t log_bytes, std::shared_ptr<log_total> 
 
 void log_compaction::appended(const raft::entries& entries) {
   std::uint64_t bytes = 0;
-  for (const auto& e : entries) bytes += e->size_bytes();
+  // As on disk, where a bundle has the overhead of one entry.
+  for (const auto& e : entries) bytes += e->data.size() + raft::entry_overhead_bytes;
   resize(log_bytes_ + bytes);
 }
 

@@ -83,6 +83,7 @@ void member::begin(actors::loaded_member loaded, clock::time_point now) {
 
 void member::follow_level() {
   if (agreement_.supports(codec::feature::commit_notices)) core().allow_commit_notices();
+  if (agreement_.supports(codec::feature::bundles)) core().allow_bundles();
 }
 
 void member::start_actors(std::shared_ptr<persistence::group_state> data) {
@@ -538,7 +539,7 @@ bool member::handle_output(clock::time_point now) {
     if (!out.committed.empty()) {
       changes_.committed(out.committed);
       start_.committed(*out.committed.back());
-      const auto count = out.committed.size();
+      const auto count = index_count(out.committed);
       send_entries(replica_.fsm_caller, actors::committed{std::move(out.committed)}, count);
     }
     serve_reads(out.reads, now);
@@ -612,7 +613,7 @@ void member::send_messages(std::vector<raft::message>&& messages) {
     next = end;
     if (to_replicator) {
       const auto* append = std::get_if<raft::append_request>(&run.front().body);
-      const auto count = append == nullptr ? 0 : append->entries.size();
+      const auto count = append == nullptr ? 0 : index_count(append->entries);
       send_entries(replicator_for(peer), actors::replicate{std::move(run)}, count);
     } else {
       replica_.node.links->send(peer, actors::outbound{replica_.spec.id, std::move(run)});

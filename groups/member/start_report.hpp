@@ -28,7 +28,7 @@ class start_report {
   }
   [[nodiscard]] bool holds_requests() const { return holds_requests_; }
 
-  void committed(const raft::entry& last) { committed_ = {last.term, last.index}; }
+  void committed(const raft::entry& last) { committed_ = {last.term, last.last()}; }
   /// Call it after the core's output has been handled.
   void flushed(clock::time_point now) {
     if (now < next_deadline()) return;

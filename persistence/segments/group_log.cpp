@@ -29,16 +29,27 @@ const raft::configuration& group_log::configuration_at(raft::log_index index) co
   return behind == configurations.begin() ? point.peers : std::prev(behind)->second;
 }
 
-void group_log::add(raft::term term, const entry_place& where) {
-  terms.extend(next(last()), term);
-  places.push_back(where);
-  entry_bytes += where.bytes + entry_prefix_bytes;
+raft::log_index group_log::end_of_entry(raft::log_index index) const {
+  auto at = distance(point.index, index);
+  while (at < places.size() && places[at] == places[at - 1]) ++at;
+  return point.index + at;
+}
+
+std::uint64_t group_log::bytes_within(raft::log_index from, raft::log_index to) const {
+  std::uint64_t bytes = 0;
+  visit_entries(from, to, [&](const entry_place& p) { bytes += p.bytes + entry_prefix_bytes; });
+  return bytes;
+}
+
+void group_log::add(raft::term term, const entry_place& where, std::size_t count) {
+  const bool is_new_entry = places.size() == 0 || place(last()) != where;
+  if (is_new_entry) entry_bytes += where.bytes + entry_prefix_bytes;
+  terms.extend(last() + count, term);
+  places.push_back(where, count);
 }
 
 void group_log::forget_from(raft::log_index first) {
-  for (auto i = first; i <= last(); i = next(i)) {
-    entry_bytes -= place(i).bytes + entry_prefix_bytes;
-  }
+  entry_bytes -= bytes_within(first, last());
   places.keep_front(std::min(places.size(), distance(point.index, first) - 1));
   terms.truncate_from(first);
   while (!configurations.empty() && configurations.back().first >= first) {
@@ -48,9 +59,7 @@ void group_log::forget_from(raft::log_index first) {
 
 void group_log::move_point(raft::snapshot_point to) {
   const auto forgotten = std::min(places.size(), distance(point.index, to.index));
-  for (std::size_t i = 0; i < forgotten; ++i) {
-    entry_bytes -= places[i].bytes + entry_prefix_bytes;
-  }
+  entry_bytes -= bytes_within(next(point.index), point.index + forgotten);
   places.drop_front(forgotten);
   if (places.size() > 0) {
     terms.compact_to(to.index);

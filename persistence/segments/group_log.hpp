@@ -22,6 +22,7 @@ struct entry_place {
   segment_number segment = 0;
   std::uint32_t at = 0;
   std::uint32_t bytes = 0;
+  friend bool operator==(const entry_place&, const entry_place&) = default;
 };
 
 /// A queue that gives its memory back.
@@ -31,7 +32,9 @@ class entry_places {
   [[nodiscard]] entry_place& operator[](std::size_t i) { return held_[head_ + i]; }
   [[nodiscard]] const entry_place& operator[](std::size_t i) const { return held_[head_ + i]; }
   void reserve(std::size_t count) { held_.reserve(head_ + count); }
-  void push_back(const entry_place& place) { held_.push_back(place); }
+  void push_back(const entry_place& place, std::size_t times) {
+    held_.insert(held_.end(), times, place);
+  }
   void keep_front(std::size_t count) { held_.resize(head_ + count); }
   void drop_front(std::size_t count);
 
@@ -60,9 +63,10 @@ struct group_log {
   std::shared_ptr<const replica_record> replica;  ///< null unless the group is a shard
   segment_number replica_segment = 0;
   std::uint32_t replica_bytes = 0;
-  /// Of the entries (point.index, last].
+  /// One for each index of (point.index, last], so those of a bundle are equal. A point or a later
+  /// entry may cut a bundle, which stays whole on disk, and counts whole, until none of it is left.
   entry_places places;
-  std::uint64_t entry_bytes = 0;  ///< the sum over `places`, with what stands before each entry
+  std::uint64_t entry_bytes = 0;  ///< the sum over the entries, with what stands before each
   raft::term_runs terms{raft::log_index{}, raft::term{}};  ///< of [point.index, last]
   /// Of the configuration entries in (point.index, last], ascending.
   std::vector<std::pair<raft::log_index, raft::configuration>> configurations;
@@ -83,8 +87,21 @@ struct group_log {
     return places[distance(point.index, i) - 1];
   }
 
-  /// Adds an entry of this term behind the last one.
-  void add(raft::term term, const entry_place& where);
+  /// The last index in this log of the entry that covers `index`.
+  [[nodiscard]] raft::log_index end_of_entry(raft::log_index index) const;
+  /// Calls `visit` with the place of each entry that has all its indexes in [from, to].
+  template <class Visit>
+  void visit_entries(raft::log_index from, raft::log_index to, const Visit& visit) const {
+    if (from <= to && holds(previous(from))) from = next(end_of_entry(previous(from)));
+    for (raft::log_index end; from <= to && (end = end_of_entry(from)) <= to; from = next(end)) {
+      visit(place(from));
+    }
+  }
+  /// What the entries of visit_entries() count for in `entry_bytes`.
+  [[nodiscard]] std::uint64_t bytes_within(raft::log_index from, raft::log_index to) const;
+
+  /// Adds `count` indexes of this term after the last one.
+  void add(raft::term term, const entry_place& where, std::size_t count = 1);
   void forget_from(raft::log_index first);
   /// Begins behind `to`: what stands above it stays, and continues the log that `to` ends.
   void move_point(raft::snapshot_point to);

@@ -11,6 +11,23 @@ namespace troupe::persistence {
 
 using raft::log_index;
 
+namespace {
+
+/// Calls `take` with a segment and the bytes of consecutive entries in it.
+template <class Take>
+void sum_by_segment(const group_log& log, log_index from, log_index to, const Take& take) {
+  segment_number segment = 0;
+  std::uint64_t bytes = 0;
+  log.visit_entries(from, to, [&](const entry_place& place) {
+    if (place.segment != segment && bytes > 0) take(segment, std::exchange(bytes, 0));
+    segment = place.segment;
+    bytes += place.bytes + entry_prefix_bytes;
+  });
+  if (bytes > 0) take(segment, bytes);
+}
+
+}  // namespace
+
 const group_log* log_contents::find(raft::group_id group) const {
   const auto found = groups.find(group);
   return found == groups.end() ? nullptr : &found->second;
@@ -28,18 +45,12 @@ void log_contents::remove(segment_number segment, std::uint64_t bytes) {
   live_ -= bytes;
 }
 
+void log_contents::add_entries(const group_log& log, log_index from, log_index to) {
+  sum_by_segment(log, from, to, [this](auto segment, auto bytes) { add(segment, bytes); });
+}
+
 void log_contents::remove_entries(const group_log& log, log_index from, log_index to) {
-  segment_number segment = 0;
-  std::uint64_t bytes = 0;
-  for (auto i = from; i <= to; i = next(i)) {
-    const auto& place = log.place(i);
-    if (place.segment != segment && bytes > 0) {
-      remove(segment, std::exchange(bytes, 0));
-    }
-    segment = place.segment;
-    bytes += place.bytes + entry_prefix_bytes;
-  }
-  if (bytes > 0) remove(segment, bytes);
+  sum_by_segment(log, from, to, [this](auto segment, auto bytes) { remove(segment, bytes); });
 }
 
 void log_contents::set_hard(group_log& log, const raft::hard_state& hard, segment_number segment) {
@@ -78,23 +89,21 @@ void log_contents::append(group_log& log, log_index first, raft::term term,
                           std::span<const raft::entry_ptr> entries) {
   remove_entries(log, first, log.last());
   log.forget_from(first);
-  for (std::size_t i = 0; i < places.size(); ++i) {
-    log.add(term, places[i]);
-    if (entries[i]->peers) log.configurations.emplace_back(entries[i]->index, *entries[i]->peers);
+  for (const auto& e : entries) {
+    log.add(term, places[distance(first, e->index)], e->count);
+    if (e->peers) log.configurations.emplace_back(e->index, *e->peers);
   }
-  std::uint64_t bytes = 0;
-  for (const auto& place : places) bytes += place.bytes + entry_prefix_bytes;
-  if (!places.empty()) add(places.front().segment, bytes);
+  add_entries(log, first, log.last());
 }
 
 void log_contents::move(group_log& log, log_index first, std::span<const entry_place> places) {
-  for (const auto& place : places) {
-    auto& at = log.place(first);
-    remove(at.segment, at.bytes + entry_prefix_bytes);
-    add(place.segment, place.bytes + entry_prefix_bytes);
-    at = place;
-    first = next(first);
-  }
+  const auto last = first + (places.size() - 1);
+  // The copy of a bundle that was cut is smaller.
+  remove_entries(log, first, last);
+  log.entry_bytes -= log.bytes_within(first, last);
+  for (std::size_t i = 0; i < places.size(); ++i) log.place(first + i) = places[i];
+  log.entry_bytes += log.bytes_within(first, last);
+  add_entries(log, first, last);
 }
 
 void log_contents::set_replica(group_log& log, std::shared_ptr<const replica_record> record,
@@ -123,9 +132,7 @@ void log_contents::count(const group_log& log) {
   if (log.hard_segment != 0) add(log.hard_segment, hard_state_record_bytes);
   if (log.point_segment != 0) add(log.point_segment, log.point_bytes);
   if (log.replica) add(log.replica_segment, log.replica_bytes);
-  for (std::size_t i = 0; i < log.places.size(); ++i) {
-    add(log.places[i].segment, log.places[i].bytes + entry_prefix_bytes);
-  }
+  add_entries(log, next(log.point.index), log.last());
 }
 
 }  // namespace troupe::persistence

@@ -34,10 +34,11 @@ class log_contents {
                  std::uint32_t bytes);
   void install(group_log& log, raft::snapshot_point point, segment_number segment,
                std::uint32_t bytes);
-  /// New entries of one term, in place of everything from `first` on.
+  /// New entries of one term, in place of everything from `first` on. `places` has one for each
+  /// index.
   void append(group_log& log, raft::log_index first, raft::term term,
               std::span<const entry_place> places, std::span<const raft::entry_ptr> entries);
-  /// Entries that now stand elsewhere.
+  /// Entries that now stand elsewhere, with all that the log has of each.
   void move(group_log& log, raft::log_index first, std::span<const entry_place> places);
   void set_replica(group_log& log, std::shared_ptr<const replica_record> record,
                    segment_number segment, std::uint32_t bytes);
@@ -53,6 +54,7 @@ class log_contents {
  private:
   void add(segment_number segment, std::uint64_t bytes);
   void remove(segment_number segment, std::uint64_t bytes);
+  void add_entries(const group_log& log, raft::log_index from, raft::log_index to);
   void remove_entries(const group_log& log, raft::log_index from, raft::log_index to);
   void place_point(group_log& log, segment_number segment, std::uint32_t bytes);
 

@@ -8,6 +8,7 @@
 
 #include "codec/raft_codec.hpp"
 #include "persistence/rocks_status.hpp"
+#include "raft/bundle.hpp"
 
 namespace troupe::persistence {
 namespace {
@@ -23,11 +24,14 @@ std::uint64_t end_of(const entry_place& place) {
 
 /// How many places from the first on one read covers.
 std::size_t neighbours(std::span<const entry_place> places) {
+  const auto is_near = [&](const entry_place& before, const entry_place& place) {
+    return place.segment == before.segment && place.at >= end_of(before) &&
+           place.at - end_of(before) <= gap_bytes_max &&
+           end_of(place) - places[0].at <= read_bytes_max;
+  };
   std::size_t count = 1;
-  while (count < places.size() && places[count].segment == places[0].segment &&
-         places[count].at >= end_of(places[count - 1]) &&
-         places[count].at - end_of(places[count - 1]) <= gap_bytes_max &&
-         end_of(places[count]) - places[0].at <= read_bytes_max) {
+  while (count < places.size() &&
+         (places[count] == places[count - 1] || is_near(places[count - 1], places[count]))) {
     ++count;
   }
   return count;
@@ -52,15 +56,20 @@ class reading {
       return damaged(first, places.front(), "unexpected end of segment");
     // An Env may answer out of memory of its own.
     if (got.data() != text->data()) text->assign(got.data(), got.size());
-    for (std::size_t i = 0; i < places.size() && more; ++i, first = next(first)) {
-      const raft::bytes record(
-          text, std::string_view(*text).substr(places[i].at - from, places[i].bytes));
-      auto entry = codec::decode_entry(record);
-      if (!entry) return damaged(first, places[i], entry.error().what);
-      if ((*entry)->index != first) {
-        return damaged(first, places[i], "found entry " + to_string((*entry)->index));
+    while (!places.empty() && more) {
+      const auto place = places.front();
+      std::size_t count = 1;
+      while (count < places.size() && places[count] == place) ++count;
+      const auto last = first + (count - 1);
+      const raft::bytes record(text, std::string_view(*text).substr(place.at - from, place.bytes));
+      const auto entry = codec::decode_entry(record);
+      if (!entry) return damaged(first, place, entry.error().what);
+      if ((*entry)->index > first || (*entry)->last() < last) {
+        return damaged(first, place, "found entry " + to_string((*entry)->index));
       }
-      more = take_(*std::move(entry), record.view());
+      more = take_(raft::part_of(*entry, first, last));
+      first = next(last);
+      places = places.subspan(count);
     }
     return {};
   }

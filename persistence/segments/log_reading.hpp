@@ -7,7 +7,6 @@
 #include <map>
 #include <span>
 #include <string>
-#include <string_view>
 
 #include "persistence/segments/group_log.hpp"
 #include "persistence/segments/log_segments.hpp"
@@ -16,15 +15,15 @@
 
 namespace troupe::persistence {
 
-/// Entries of one group, consecutive from `first`.
+/// One place for each index of a group, from `first` on.
 struct placed_entries {
   raft::group_id group;
   raft::log_index first;
   std::span<const entry_place> places;
 };
 
-/// Gets each entry and its encoded form, which lives as long as the call; false ends the reading.
-using take_entry = std::function<bool(raft::entry_ptr, std::string_view encoded)>;
+/// Gets each entry, and of a bundle the part that was asked for; false ends the reading.
+using take_entry = std::function<bool(raft::entry_ptr)>;
 
 /// `files` holds every segment that the places name. Says corrupt, with group, index, segment and
 /// offset, when an entry is not what belongs there.

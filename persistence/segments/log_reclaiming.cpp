@@ -96,32 +96,33 @@ status log_reclaiming::stage_entries(const log_contents& log, raft::group_id id,
     const auto term = group.term_at(index);
     std::uint32_t count = 0;
     std::uint64_t bytes = 0;
-    for (auto i = index; i <= group.last() && group.place(i).segment == staged_.segment &&
-                         group.term_at(i) == term && (count == 0 || to.bytes() + bytes < end);
-         i = next(i)) {
-      bytes += group.place(i).bytes;
+    auto after = index;
+    while (after <= group.last() && group.place(after).segment == staged_.segment &&
+           group.term_at(after) == term && (count == 0 || to.bytes() + bytes < end)) {
+      bytes += group.place(after).bytes;
+      after = next(group.end_of_entry(after));
       ++count;
     }
-    if (auto done = stage_run(log, id, group, count, to); !done.ok()) return done;
-    index = index + count;
+    to.copy_run(id, group, index, count);
+    if (auto done = copy_entries(log, id, group, after, to); !done.ok()) return done;
+    index = after;
   }
   return {};
 }
 
-status log_reclaiming::stage_run(const log_contents& log, raft::group_id id, group_log& group,
-                                 std::uint32_t count, log_staging& to) {
+/// Of a bundle that was cut, only what the log still has. So the rest leaves the disk.
+status log_reclaiming::copy_entries(const log_contents& log, raft::group_id id,
+                                    const group_log& group, log_index after, log_staging& to) {
   const auto first = staged_.index;
   std::vector<entry_place> places;
-  places.reserve(count);
-  for (std::uint32_t i = 0; i < count; ++i) places.push_back(group.place(first + i));
-  to.copy_run(id, group, first, count);
+  places.reserve(distance(first, after));
+  for (auto i = first; i < after; i = next(i)) places.push_back(group.place(i));
   const std::map<segment_number, segment_file> files{
       {staged_.segment, log.segments.at(staged_.segment).file}};
-  return read_entries(directory_, files, {id, first, places},
-                      [&](const raft::entry_ptr& e, std::string_view encoded) {
-                        to.copy_entry(encoded, e->peers.has_value());
-                        return true;
-                      });
+  return read_entries(directory_, files, {id, first, places}, [&](const raft::entry_ptr& e) {
+    to.copy_entry(*e);
+    return true;
+  });
 }
 
 }  // namespace troupe::persistence

@@ -11,6 +11,7 @@ namespace troupe::persistence {
 namespace {
 
 constexpr std::uint32_t configuration_flag = 1U << 31U;
+constexpr std::uint32_t bundle_flag = 1U << 30U;
 constexpr std::size_t integer_bytes = sizeof(std::uint64_t);
 constexpr std::size_t size_bytes = sizeof(std::uint32_t);
 
@@ -35,12 +36,6 @@ void append_sized(std::string_view bytes, std::string& body) {
 void append_kind(log_record kind, raft::group_id group, std::string& body) {
   body.push_back(static_cast<char>(kind));
   append_big_endian(body, group.value());
-}
-
-void store_size(std::size_t at, bool is_configuration, std::string& body) {
-  const auto bytes = static_cast<std::uint32_t>(body.size() - at);
-  codec::store_big_endian(bytes | (is_configuration ? configuration_flag : 0U),
-                          body.data() + at - size_bytes);
 }
 
 }  // namespace
@@ -93,18 +88,14 @@ void append_run(log_record kind, raft::group_id group, raft::log_index first, ra
 }
 
 std::size_t append_run_entry(const raft::entry& e, std::string& body) {
-  const auto at = body.size() + size_bytes;
-  body.resize(at);
+  const auto size_at = body.size();
+  body.resize(size_at + size_bytes);
+  if (e.count > 1) append_big_endian(body, e.count);
+  const auto at = body.size();
   codec::append_entry(e, body);
-  store_size(at, e.peers.has_value(), body);
-  return at;
-}
-
-std::size_t append_run_entry(std::string_view encoded, bool is_configuration, std::string& body) {
-  const auto at = body.size() + size_bytes;
-  body.resize(at);
-  body += encoded;
-  store_size(at, is_configuration, body);
+  const auto flags = (e.peers ? configuration_flag : 0U) | (e.count > 1 ? bundle_flag : 0U);
+  codec::store_big_endian(static_cast<std::uint32_t>(body.size() - at) | flags,
+                          body.data() + size_at);
   return at;
 }
 
@@ -226,14 +217,17 @@ std::optional<run_entry_view> log_record_reader::next_entry() {
     return std::nullopt;
   }
   const auto size = small_number();
-  const std::size_t bytes = size & ~configuration_flag;
-  if (!holds(bytes)) {
+  const std::size_t bytes = size & ~(configuration_flag | bundle_flag);
+  const bool is_bundle = (size & bundle_flag) != 0;
+  const auto count = is_bundle && holds(size_bytes) ? small_number() : 1;
+  // Each command takes space, which bounds the places that a reader makes for a bundle.
+  if (!holds(bytes) || (is_bundle && (count < 2 || count > bytes))) {
     damaged_ = true;
     return std::nullopt;
   }
   at_ += bytes;
   return run_entry_view{at_ - bytes, body_.substr(at_ - bytes, bytes),
-                        (size & configuration_flag) != 0};
+                        (size & configuration_flag) != 0, count};
 }
 
 }  // namespace troupe::persistence

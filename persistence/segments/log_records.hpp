@@ -31,7 +31,7 @@ enum class log_record : char {
 };
 
 constexpr std::uint32_t hard_state_record_bytes = 25;
-/// What an entry's record takes beside the entry.
+/// What an entry's record takes beside the entry. A bundle's count is left out of all sums.
 constexpr std::uint32_t entry_prefix_bytes = 4;
 
 void append_begin(segment_number segment, std::string& body);
@@ -45,8 +45,6 @@ void append_run(log_record kind, raft::group_id group, raft::log_index first, ra
                 std::uint32_t count, std::string& body);
 /// Where the entry begins in `body`; it ends where `body` does.
 std::size_t append_run_entry(const raft::entry& e, std::string& body);
-/// The same of an entry that has its form already.
-std::size_t append_run_entry(std::string_view encoded, bool is_configuration, std::string& body);
 
 /// One record; which fields it has, its kind says.
 struct log_record_view {
@@ -57,7 +55,7 @@ struct log_record_view {
   raft::term term;
   raft::node_id vote;         ///< hard_state
   raft::configuration peers;  ///< point, install
-  std::uint32_t count = 0;    ///< of a run
+  std::uint32_t count = 0;    ///< of a run's entries
   std::size_t bytes = 0;      ///< of the whole record, but for the entries of a run
   std::shared_ptr<const replica_record> replica;
 };
@@ -66,6 +64,7 @@ struct run_entry_view {
   std::size_t at = 0;  ///< in the body
   std::string_view encoded;
   bool is_configuration = false;
+  std::uint32_t count = 1;  ///< of its indexes
 };
 
 /// Reads a body record by record. Bodies are guarded by their frame's checksum: what does not parse

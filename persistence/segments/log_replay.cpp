@@ -148,13 +148,17 @@ bool log_replay::add_record(segment_number segment, std::size_t body_at, log_rec
   }
   const bool is_new = record.kind == log_record::entries;
   if (is_new) group.forget_from(record.index);
+  auto index = previous(record.index);
   for (std::uint32_t i = 0; i < record.count; ++i) {
     const auto entry = from.next_entry();
-    if (!entry) return false;
-    const auto index = record.index + i;
+    // An index that overflows would pass every comparison that follows.
+    if (!entry || entry->count >= distance(index, log_index::max())) return false;
     const entry_place place{segment, static_cast<std::uint32_t>(body_at + entry->at),
                             static_cast<std::uint32_t>(entry->encoded.size())};
-    is_new ? group.append(index, record.term, place) : group.copy(index, record.term, place);
+    for (const auto last = index + entry->count; index < last;) {
+      index = next(index);
+      is_new ? group.append(index, record.term, place) : group.copy(index, record.term, place);
+    }
     if (!entry->is_configuration) continue;
     auto decoded = codec::decode_entry(raft::bytes(std::string(entry->encoded)));
     if (!decoded || !(*decoded)->peers) return false;

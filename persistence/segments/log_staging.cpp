@@ -3,7 +3,6 @@
 
 #include <utility>
 
-#include "codec/prefetch.hpp"
 #include "persistence/replica_record.hpp"
 #include "persistence/segments/log_frames.hpp"
 
@@ -64,7 +63,7 @@ status log_staging::check(raft::group_id group, group_log& log, const raft::entr
                                " cannot follow at " + to_string(expected) + " after term " +
                                to_string(term));
     }
-    expected = next(expected);
+    expected = next(e->last());
     term = e->term;
   }
   return {};
@@ -92,7 +91,7 @@ status log_staging::add(raft::group_id group, group_log& log, const raft::write&
     add_run(group, log, all.subspan(from, to - from));
     from = to;
   }
-  bounds.last = w.entries.back()->index;
+  bounds.last = w.entries.back()->last();
   bounds.last_term = w.entries.back()->term;
   return frame_.size() <= frame_bytes_max
              ? status()
@@ -156,9 +155,13 @@ void log_staging::add_point(log_record kind, raft::group_id group, group_log& lo
   c.bytes = static_cast<std::uint32_t>(frame_.size() - before);
 }
 
-void log_staging::add_place(std::size_t at) {
-  places_.push_back(
-      {0, static_cast<std::uint32_t>(at), static_cast<std::uint32_t>(frame_.size() - at)});
+/// To the run that is the newest change.
+void log_staging::add_entry(const raft::entry& e) {
+  const auto at = append_run_entry(e, frame_);
+  const entry_place place{0, static_cast<std::uint32_t>(at),
+                          static_cast<std::uint32_t>(frame_.size() - at)};
+  places_.insert(places_.end(), e.count, place);
+  changes_.back().count += e.count;
 }
 
 void log_staging::add_run(raft::group_id group, group_log& log,
@@ -169,15 +172,9 @@ void log_staging::add_run(raft::group_id group, group_log& log,
   c.first = run.front()->index;
   c.term = run.front()->term;
   c.first_place = places_.size();
-  c.count = run.size();
   c.entries = run;
   append_run(c.kind, group, c.first, c.term, static_cast<std::uint32_t>(run.size()), frame_);
-  for (std::size_t i = 0; i < run.size(); ++i) {
-    if (const auto ahead = i + codec::prefetch_distance; ahead < run.size()) {
-      codec::prefetch(run[ahead]->data.view());
-    }
-    add_place(append_run_entry(*run[i], frame_));
-  }
+  for (const auto& e : run) add_entry(*e);
 }
 
 void log_staging::copy_hard_state(raft::group_id group, group_log& log) {
@@ -200,12 +197,7 @@ void log_staging::copy_run(raft::group_id group, group_log& log, log_index first
   c.first = first;
   c.term = log.term_at(first);
   c.first_place = places_.size();
-  c.count = count;
   append_run(c.kind, group, first, c.term, count, frame_);
-}
-
-void log_staging::copy_entry(std::string_view encoded, bool is_configuration) {
-  add_place(append_run_entry(encoded, is_configuration, frame_));
 }
 
 void log_staging::add_begin(segment_number segment) {

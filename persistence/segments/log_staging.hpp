@@ -40,7 +40,7 @@ class log_staging {
   void copy_replica(raft::group_id group, group_log& log);
   /// `count` entries of one term follow by copy_entry.
   void copy_run(raft::group_id group, group_log& log, raft::log_index first, std::uint32_t count);
-  void copy_entry(std::string_view encoded, bool is_configuration);
+  void copy_entry(const raft::entry& e) { add_entry(e); }
   void add_begin(segment_number segment);
 
   [[nodiscard]] std::uint64_t bytes() const { return frame_.size(); }
@@ -61,7 +61,7 @@ class log_staging {
     bool clears = false;      ///< the log, before `replica` is set
     std::uint32_t bytes = 0;  ///< of the record of a point or replica
     std::size_t first_place = 0;
-    std::size_t count = 0;
+    std::size_t count = 0;  ///< of places
     std::span<const raft::entry_ptr> entries;
   };
 
@@ -74,13 +74,13 @@ class log_staging {
   change& add_replica(raft::group_id group, group_log& log,
                       const std::shared_ptr<const replica_record>& record);
   void add_run(raft::group_id group, group_log& log, std::span<const raft::entry_ptr> run);
-  void add_place(std::size_t at);
+  void add_entry(const raft::entry& e);
 
   std::uint64_t attempt_ = 0;
   std::string frame_;
   std::vector<change> changes_;
   std::vector<raft::group_id> erased_;  ///< by this frame
-  std::vector<entry_place> places_;     ///< of all runs, relative to the frame
+  std::vector<entry_place> places_;     ///< for each index of all runs, relative to the frame
 };
 
 }  // namespace troupe::persistence

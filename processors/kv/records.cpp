@@ -1,10 +1,8 @@
 #include "processors/kv/records.hpp"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
-#include "codec/big_endian.hpp"
 #include "processors/fixed_width.hpp"
 
 namespace troupe::processors::kv {
@@ -22,11 +20,9 @@ record decode_or_throw(std::string_view stored) {
 }
 
 void append_record(std::string& out, const record& stored) {
-  std::array<char, 1 + 2 * fixed_bytes> head{stored.expires_ms == 0 ? plain_record
-                                                                    : expiring_record};
-  codec::store_big_endian(stored.version.value(), &head[1]);
-  codec::store_big_endian(stored.expires_ms, &head[1 + fixed_bytes]);
-  out.append(head.data(), head.size() - (stored.expires_ms == 0 ? fixed_bytes : 0));
+  out.push_back(stored.expires_ms == 0 ? plain_record : expiring_record);
+  append_fixed(out, stored.version.value());
+  if (stored.expires_ms != 0) append_fixed(out, stored.expires_ms);
   out.append(stored.value);
 }
 

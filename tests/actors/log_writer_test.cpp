@@ -294,6 +294,24 @@ TEST_CASE("a level is announced to the data directory before the log holds anyth
   CHECK(r.disk.syncs == 2);
 }
 
+TEST_CASE("a bundle raises the data directory's level, also without a level entry") {
+  writer_rig r;
+  auto raised = codec::group_level::first;
+  r.options.raise_level = [&](codec::group_level level) {
+    raised = level;
+    return persistence::status{};
+  };
+  auto bundle = *make_entry(1, 1, std::string(4, '\0'));  // two empty commands
+  bundle.count = 2;
+  raft::write w;
+  w.sequence = raft::write_sequence{1};
+  w.entries = {std::make_shared<const raft::entry>(std::move(bundle))};
+  const auto job = std::make_shared<const raft::write>(std::move(w));
+  actors::send(r.spawn(), actors::append_job{raft::group_id{1}, job, r.members[0]});
+  r.t.run();
+  CHECK(raised == codec::group_level::level_7);
+}
+
 TEST_CASE(
     "a directory that cannot be told of a level stops the node, and the log stays as it was") {
   writer_rig r;

@@ -29,6 +29,7 @@ std::uint64_t documented_checksum(const raft::entry& e) {
   if (e.peers) {
     covered += codec::encode_configuration(*e.peers);
   }
+  if (e.count > 1) covered += big_endian(e.count).substr(4);
   return XXH3_64bits(covered.data(), covered.size());
 }
 
@@ -41,7 +42,7 @@ std::string refusal_of(const std::string& record) {
 
 TEST_CASE("every type of entry survives its encoding and comes back with its checksum") {
   for (const auto& e : {samples::no_op_entry(6, 11), samples::make_entry(7, 12, "payload"),
-                        samples::configuration_entry(7, 13)}) {
+                        samples::configuration_entry(7, 13), samples::bundle_entry(7, 14)}) {
     const auto decoded = codec::decode_entry(raft::bytes(codec::encode_entry(*e)));
     REQUIRE(decoded.has_value());
     raft::entry expected = *e;
@@ -83,6 +84,37 @@ TEST_CASE("the checksum of an entry is the documented one and covers every field
   CHECK_FALSE(changed([](raft::entry& o) { o.checksum = 1; }));
 }
 
+TEST_CASE("a bundle has the documented bytes and checksum") {
+  // On the wire and on disk: do not change.
+  const auto e = samples::bundle_entry(7, 14);
+  CHECK(samples::to_hex(codec::encode_entry(*e)) ==
+        "9702070e02cf" + samples::to_hex(big_endian(documented_checksum(*e))) +
+            "c409" "000161" "0000" "00026263" "03");
+}
+
+TEST_CASE("a bundle whose count or type does not fit its data is rejected") {
+  const auto refusal_with = [](auto change) {
+    raft::entry e = *samples::bundle_entry(7, 14);
+    change(e);
+    return refusal_of(codec::encode_entry(e));
+  };
+  CHECK(refusal_with([](raft::entry& e) { e.count = 2; }).starts_with("entry.count"));
+  CHECK(refusal_with([](raft::entry& e) { e.count = UINT32_MAX; }).starts_with("entry.count"));
+  CHECK(refusal_with([](auto& e) { e.type = raft::entry_type::level; }).starts_with("entry.count"));
+  CHECK(refusal_with([](auto& e) { e.index = raft::log_index::max(); }).starts_with("entry.count"));
+}
+
+TEST_CASE("in an append, the entry after a bundle follows its last index") {
+  const auto decodes_with = [](std::uint64_t index) {
+    const raft::append_request r{raft::log_index{10}, raft::term{7}, {},
+                                 {samples::bundle_entry(7, 11), samples::make_entry(7, index, "")}};
+    const raft::bytes body(samples::encoded(samples::from_one_to_two(r)));
+    return codec::decode_messages(body).has_value();
+  };
+  CHECK(decodes_with(14));
+  CHECK_FALSE(decodes_with(12));
+}
+
 TEST_CASE("an entry keeps the checksum that it came with") {
   raft::entry e = *samples::make_entry(7, 12, "payload");
   e.checksum = 99;  // as if memory had been damaged between the socket and here
@@ -92,7 +124,7 @@ TEST_CASE("an entry keeps the checksum that it came with") {
 
 TEST_CASE("an entry with any bit flipped is refused") {
   for (const auto& e : {samples::no_op_entry(6, 11), samples::make_entry(7, 12, "payload"),
-                        samples::configuration_entry(7, 13)}) {
+                        samples::configuration_entry(7, 13), samples::bundle_entry(7, 14)}) {
     const std::string record = codec::encode_entry(*e);
     for (std::size_t bit = 0; bit < record.size() * 8; ++bit) {
       INFO("bit " << bit);
@@ -112,7 +144,7 @@ TEST_CASE("an entry cut short or with bytes behind it is refused") {
 TEST_CASE("an entry of another version is refused by that") {
   std::string record = codec::encode_entry(*samples::make_entry(7, 12, "payload"));
   record[1] = 2;
-  CHECK(refusal_of(record) == "entry.version: must be 1");
+  CHECK(refusal_of(record) == "entry.version: must be 1, or 2 in a bundle");
 }
 
 TEST_CASE("only configuration entries carry a configuration, and they must") {

@@ -10,6 +10,7 @@
 
 #include "codec/raft_codec.hpp"
 #include "codec/request_codec.hpp"
+#include "raft/bundle.hpp"
 
 namespace troupe::samples {
 
@@ -19,6 +20,15 @@ inline raft::entry_ptr make_entry(std::uint64_t term, std::uint64_t index, std::
   e.index = raft::log_index{index};
   e.type = raft::entry_type::data;
   e.data = raft::bytes(std::move(data));
+  return std::make_shared<const raft::entry>(std::move(e));
+}
+
+/// Three commands, one of them empty.
+inline raft::entry_ptr bundle_entry(std::uint64_t term, std::uint64_t index) {
+  const std::vector commands{raft::bytes("a"), raft::bytes(), raft::bytes("bc")};
+  raft::entry e = *make_entry(term, index, {});
+  e.data = raft::data_for_entry(commands);
+  e.count = 3;
   return std::make_shared<const raft::entry>(std::move(e));
 }
 

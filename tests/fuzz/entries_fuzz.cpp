@@ -2,6 +2,7 @@
 // a command that is sent in a session.
 #include "codec/raft_codec.hpp"
 #include "codec/session_codec.hpp"
+#include "raft/bundle.hpp"
 #include "tests/fuzz/demands.hpp"
 #include "tests/fuzz/forms.hpp"
 #include "tests/fuzz/mending.hpp"
@@ -10,10 +11,26 @@ using namespace troupe;
 
 namespace {
 
+/// Cuts a bundle at a place that its checksum chooses.
+void check_parts(const raft::entry_ptr& whole) {
+  const auto middle = whole->index + whole->checksum % (whole->count - 1);
+  raft::command_reader wanted(*whole);
+  for (const auto& part :
+       {raft::part_of(whole, whole->index, middle), raft::part_of(whole, next(middle))}) {
+    std::string encoded;
+    codec::append_entry(*part, encoded);
+    const auto again = codec::decode_entry(raft::bytes(std::move(encoded)));
+    fuzz::demand(again.has_value(), "a part of a bundle is a valid entry");
+    const auto differs = [&](std::string_view command) { return command != wanted.next(); };
+    fuzz::demand(!raft::any_command(**again, differs), "the parts of a bundle have its commands");
+  }
+}
+
 raft::expected<raft::entry, codec::decode_error> decode_entry(std::string_view record) {
   auto e = codec::decode_entry(fuzz::borrowed(record));
   if (!e) return raft::unexpected(e.error());
   fuzz::demand((*e)->checksum == codec::checksum_of(**e), "an entry has the checksum it says");
+  if ((*e)->count > 1) check_parts(*e);
   return **e;
 }
 

@@ -25,7 +25,8 @@ void demand_agreement(const group_log& log) {
     fuzz::demand(log.holds(index), "every entry has a place");
     fuzz::demand(log.term_at(index) >= term, "terms do not fall");
     term = log.term_at(index);
-    bytes += log.places[i].bytes + entry_prefix_bytes;
+    const bool is_same_bundle = i > 0 && log.places[i] == log.places[i - 1];
+    if (!is_same_bundle) bytes += log.places[i].bytes + entry_prefix_bytes;
   }
   fuzz::demand(index == log.last(), "the log ends behind its last entry");
   fuzz::demand(bytes == log.entry_bytes, "the bytes of a log are those of its entries");

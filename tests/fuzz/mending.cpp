@@ -30,14 +30,16 @@ bool looks_like_entry(const msgpack::object_array& a) {
   return a.ptr[data_field].type == msgpack::type::BIN;
 }
 
-/// The entry's fields: [version, term, index, type, checksum, data, peers].
+/// The entry's fields: [version, term, index, type, checksum, data, peers or count].
 void mend_entry(const msgpack::object_array& a) {
   raft::entry e;
   e.term = raft::term{a.ptr[1].via.u64};
   e.index = raft::log_index{a.ptr[2].via.u64};
   e.type = static_cast<raft::entry_type>(a.ptr[3].via.u64);
   e.data = raft::bytes(std::string(a.ptr[data_field].via.bin.ptr, a.ptr[data_field].via.bin.size));
-  if (a.size > peers_field) {
+  if (a.size > peers_field && a.ptr[peers_field].type == msgpack::type::POSITIVE_INTEGER) {
+    e.count = static_cast<std::uint32_t>(a.ptr[peers_field].via.u64);
+  } else if (a.size > peers_field) {
     auto peers = codec::decode_configuration(packed(a.ptr[peers_field]));
     if (!peers) return;
     e.peers = std::move(*peers);

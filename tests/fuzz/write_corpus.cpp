@@ -83,6 +83,7 @@ void write_entries(const seeds& to) {
   using form = fuzz::entry_form;
   to.add("no_op", form::entry, codec::encode_entry(*samples::no_op_entry(6, 11)));
   to.add("data", form::entry, codec::encode_entry(*samples::make_entry(7, 12, "payload")));
+  to.add("bundle", form::entry, codec::encode_entry(*samples::bundle_entry(7, 14)));
   to.add("peers", form::entry, codec::encode_entry(*samples::configuration_entry(7, 13)));
   to.add("configuration", form::configuration,
          codec::encode_configuration(samples::joint_configuration()));
@@ -167,6 +168,12 @@ void write_log(const seeds& to) {
   append_run_entry(*entry(10), copied);
   append_begin(2, copied);
   to.add("copied", form::frame, begun + copied);
+  std::string bundled = begun;
+  append_run(log_record::entries, group, log_index{12}, term{7}, 1, bundled);
+  append_run_entry(*samples::bundle_entry(7, 12), bundled);
+  append_run(log_record::copies, group, log_index{13}, term{7}, 1, bundled);
+  append_run_entry(*raft::part_of(samples::bundle_entry(7, 12), log_index{13}), bundled);
+  to.add("bundled", form::frame, bundled);
   std::string replaced = begun;
   append_run(log_record::entries, group, log_index{11}, term{7}, 1, replaced);
   append_run_entry(*entry(11), replaced);

@@ -8,13 +8,13 @@ import collections
 Defect = collections.namedtuple("Defect", "name says changes")
 
 # The first seven need several rare events to coincide, so 2,000 seeds may or may not find them. The
-# next four cost only an election or a delay, and the last needs a directory, which this simulation
-# lacks. A case in tests/raft finds each.
+# next six cost only an election, a delay or a write, and the last needs a directory, which this
+# simulation lacks. A case in tests/raft finds each.
 RARE = {"round_waits_for_removed", "stale_candidate_not_told", "copy_waits_for_nobody",
         "copy_cleared_early", "any_answer_confirms_reads", "hopeless_candidate_postpones",
         "notice_commits_any_entry", "woken_follower_is_silent", "appends_renew_leases",
         "unanswered_appends_count", "heartbeat_after_append_is_late",
-        "empty_replica_asks_nobody"}
+        "bundle_counts_once", "held_start_replaced", "empty_replica_asks_nobody"}
 
 DEFECTS = [
     Defect("vote_not_persisted", "a restart forgets for whom the member voted", [
@@ -45,8 +45,26 @@ DEFECTS = [
         ("raft/replication.cpp", "|| !log_.holds(index, hard_.term))",
          "|| (!PLANTED && !log_.holds(index, hard_.term)))")]),
     Defect("truncates_on_match", "entries that agree are truncated and appended again", [
-        ("raft/following.cpp", "return !log_.holds(e->index, e->term);",
-         "return PLANTED || !log_.holds(e->index, e->term);")]),
+        ("raft/following.cpp", "return !log_.holds(e->last(), e->term);",
+         "return PLANTED || !log_.holds(e->last(), e->term);")]),
+    Defect("bundle_matched_by_its_start", "a follower that has a bundle's start drops its rest", [
+        ("raft/following.cpp", "  if (fresh == r.entries.end()) {",
+         "  if (fresh == r.entries.end() ||\n"
+         "      (PLANTED && log_.holds((*fresh)->index, (*fresh)->term))) {")]),
+    Defect("held_start_replaced", "the start of a bundle is truncated and appended again", [
+        ("raft/following.cpp", "**fresh; log_.holds(e.index, e.term)) {",
+         "**fresh; !PLANTED && log_.holds(e.index, e.term)) {")]),
+    Defect("bundle_truncated_whole", "a conflict within a bundle also removes its start", [
+        ("raft/log.cpp", "  if (removed && std::max(", "  if (!PLANTED && removed && std::max(")]),
+    Defect("bundle_not_cut_at_commit", "a bundle is applied beyond the commit index", [
+        ("raft/log.cpp", "  entries found{part_of(at->held, first, last)};",
+         "  entries found{part_of(at->held, first, PLANTED ? log_index::max() : last)};")]),
+    Defect("bundle_compacted_whole", "a compaction within a bundle also forgets its rest", [
+        ("raft/log.cpp", "slots_.front().last <= index) {",
+         "(PLANTED ? slots_.front().held->index : slots_.front().last) <= index) {")]),
+    Defect("bundle_counts_once", "a follower acknowledges one index for each bundle", [
+        ("raft/following.cpp", "r.previous_index + index_count(r.entries);",
+         "r.previous_index + (PLANTED ? r.entries.size() : index_count(r.entries));")]),
     Defect("counts_itself_before_stable", "the leader counts its own log before it is synced", [
         ("raft/replication.cpp", "    return log_.stable();\n",
          "    return PLANTED ? log_.last() : log_.stable();\n")]),

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "persistence/log_store.hpp"
+#include "raft/bundle.hpp"
 #include "tests/persistence/scratch_directory.hpp"
 
 namespace troupe::persistence {
@@ -21,6 +22,16 @@ inline raft::entry_ptr entry_of(std::uint64_t index, std::uint64_t term, std::si
   e->term = raft::term{term};
   e->type = raft::entry_type::data;
   e->data = raft::bytes(std::string(bytes, static_cast<char>('a' + index % 26)));
+  return e;
+}
+
+/// These consecutive data entries as one.
+inline raft::entry_ptr bundle_of(const raft::entries& parts) {
+  std::vector<raft::bytes> commands;
+  for (const auto& e : parts) commands.push_back(e->data);
+  auto e = std::make_shared<raft::entry>(*parts.front());
+  e->data = raft::data_for_entry(commands);
+  e->count = static_cast<std::uint32_t>(parts.size());
   return e;
 }
 

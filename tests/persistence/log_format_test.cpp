@@ -4,6 +4,7 @@
 #include <fstream>
 #include <iterator>
 
+#include "codec/raft_codec.hpp"
 #include "persistence/database/state_keys.hpp"
 #include "persistence/database/state_records.hpp"
 #include "persistence/sealed_record.hpp"
@@ -78,6 +79,15 @@ TEST_CASE("format: the records that give back space (on disk: do not change)") {
   append_run_entry(*entry_of(1, 2, 3), body);
   CHECK(hex(body) == without_spaces("63 0000000000000007 0000000000000001 0000000000000002 00000001"
                                     "00000013 9601020102cf44ab1aa7bd0d3601c403626262"));
+}
+
+TEST_CASE("format: a bundle's record has a flag and its count (on disk: do not change)") {
+  const auto bundle = bundle_of({entry_of(1, 2, 3), entry_of(2, 2, 0)});
+  std::string encoded;
+  codec::append_entry(*bundle, encoded);
+  std::string body;
+  CHECK(append_run_entry(*bundle, body) == 8);
+  CHECK(hex(body) == without_spaces("40000018 00000002") + hex(encoded));
 }
 
 TEST_CASE("format: the number of the last acknowledged batch (on disk: do not change)") {

@@ -11,6 +11,7 @@
 
 #include "persistence/log_store.hpp"
 #include "tests/persistence/log_fixture.hpp"
+#include "tests/raft/unbundled.hpp"
 
 namespace troupe::persistence {
 
@@ -69,10 +70,10 @@ inline group_model read_back(log_store& store, raft::group_id group) {
   const auto read = store.read(group, next(state->snapshot.index), state->last, 1ULL << 40U);
   INFO((read ? std::string() : read.error().message()));
   REQUIRE(read);
-  REQUIRE(read->back()->index == state->last);
+  REQUIRE(read->back()->last() == state->last);
   std::vector<std::pair<raft::log_index, raft::term>> terms;
   std::vector<std::pair<raft::log_index, raft::configuration>> configurations;
-  for (const auto& e : *read) {
+  for (const auto& e : raft::testing::unbundled(*read)) {
     const group_model::held_entry held{e->term.value(), e->data.size(),
                                        e->peers ? e->peers->voters.front().value() : 0};
     REQUIRE(e->data == entry_of(e->index.value(), held)->data);
@@ -147,12 +148,18 @@ class random_life {
     w.hard = after.hard;
     const auto count = pick(1, 12);
     const auto bytes = pick(0, pick(0, 9) == 0 ? 3000 : 100);
+    raft::entries bundled;
+    const auto close_bundle = [&] {
+      if (!bundled.empty()) w.entries.push_back(bundle_of(std::exchange(bundled, {})));
+    };
     for (auto index = first; index < first + count; ++index) {
       const group_model::held_entry held{after.hard.term.value(), bytes,
                                          pick(0, 9) == 0 ? pick(1, 9) : 0};
       after.entries[index] = held;
-      w.entries.push_back(entry_of(index, held));
+      if (held.voter != 0 || pick(0, 2) == 0) close_bundle();
+      (held.voter == 0 ? bundled : w.entries).push_back(entry_of(index, held));
     }
+    close_bundle();
     return w;
   }
 

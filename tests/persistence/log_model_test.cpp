@@ -35,18 +35,23 @@ void read_anywhere(log_store& store, const log_model& model, random_life& life) 
     return;
   }
   REQUIRE(found);
-  std::uint64_t bytes = 0;
   auto at = entries.find(from);
-  for (const auto& e : *found) {
+  for (const auto& e : raft::testing::unbundled(*found)) {
     auto wanted = *entry_of(at->first, at->second);
     wanted.checksum = e->checksum;
     CHECK(*e == wanted);
-    bytes += e->size_bytes();
     ++at;
   }
+  std::uint64_t bytes = 0;
+  for (const auto& e : *found) bytes += e->size_bytes();
   CHECK((found->size() == 1 || bytes <= bytes_max));
-  const bool may_end = at == entries.end() || at->first > from + 5;
-  CHECK((may_end || bytes + entry_of(at->first, at->second)->size_bytes() > bytes_max));
+  CHECK(found->back()->last() <= log_index{from + 5});
+  if (at == entries.end() || at->first > from + 5) return;
+  // It has ended early, so the next entry did not fit. A truncated bundle may count whole.
+  const auto rest = store.read(raft::group_id{g + 1}, log_index{at->first}, log_index{from + 5}, 0);
+  REQUIRE(rest);
+  const bool may_have_counted_more = found->size() > 1 && rest->front()->term > (*found)[1]->term;
+  CHECK((bytes + rest->front()->size_bytes() > bytes_max || may_have_counted_more));
 }
 
 void live(std::uint64_t seed) {

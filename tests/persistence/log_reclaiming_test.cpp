@@ -105,6 +105,25 @@ TEST_CASE("reclaiming: a quiet log that was copied can be cut, replaced and writ
   CHECK(log.store().read(quiet, log_index{3}, log_index{6}, 1U << 20U)->size() == 4);
 }
 
+TEST_CASE("reclaiming: what was compacted or truncated of a bundle is not copied") {
+  two_groups log;
+  auto w = log_fixture::write_of(1, {1, 1, 1, 1}, raft::hard_state{term{1}, {}}, 500);
+  w.entries = {bundle_of(w.entries)};
+  REQUIRE(log.append_to(quiet, w).ok());
+  REQUIRE(log.store().compact(quiet, log_index{1}).ok());
+  REQUIRE(log.append_to(quiet, log_fixture::write_of(4, {2}, raft::hard_state{term{2}, {}})).ok());
+  CHECK(log.store().bytes(quiet) > 2000);
+  log.write_through(400);
+  for (int start = 0; start < 2; ++start, log.reopen()) {
+    CHECK(log.store().bytes(quiet) < 1200);
+    const auto found = log.store().read(quiet, log_index{2}, log_index{9}, 1U << 20U);
+    REQUIRE(found);
+    REQUIRE(found->size() == 2);
+    CHECK(found->front()->data == bundle_of({entry_of(2, 1, 500), entry_of(3, 1, 500)})->data);
+    CHECK(found->back()->term == term{2});
+  }
+}
+
 TEST_CASE("reclaiming: a log that is mostly alive is not copied again and again") {
   two_groups log;
   std::uint64_t written = 0;

@@ -8,6 +8,8 @@
 #include <cstdio>
 #include <stdexcept>
 
+#include "tests/raft/unbundled.hpp"
+
 namespace troupe::raft::testing {
 
 // ---- disk -----------------------------------------------------------------------------------
@@ -27,7 +29,7 @@ void disk::perform(const write& w) {
       throw std::logic_error("a write leaves a gap in the log");
     }
     log.resize(distance(snapshot.index, first) - 1);
-    log.insert(log.end(), w.entries.begin(), w.entries.end());
+    std::ranges::copy(unbundled(w.entries), std::back_inserter(log));
   }
 }
 
@@ -131,7 +133,7 @@ bool host::take_one() {
     writes.push_back(std::move(*out.write));
   }
   std::move(out.messages.begin(), out.messages.end(), std::back_inserter(outbox));
-  for (const auto& e : out.committed) {
+  for (const auto& e : unbundled(out.committed)) {
     committed.push_back(e);
     machine_->applied(e->index);
     durable.applied = std::max(durable.applied, e->index);
@@ -286,6 +288,14 @@ entry_ptr make_entry(std::uint64_t index, std::uint64_t t, std::string data) {
   e.term = raft::term{t};
   e.type = entry_type::data;
   e.data = bytes(std::move(data));
+  return std::make_shared<const entry>(std::move(e));
+}
+
+entry_ptr make_bundle(std::uint64_t index, std::uint64_t t,
+                      const std::vector<std::string>& commands) {
+  entry e = *make_entry(index, t);
+  e.data = data_for_entry(std::vector<bytes>(commands.begin(), commands.end()));
+  e.count = static_cast<std::uint32_t>(commands.size());
   return std::make_shared<const entry>(std::move(e));
 }
 

@@ -18,7 +18,7 @@ namespace troupe::raft::testing {
 struct disk {
   hard_state hard;
   snapshot_point snapshot;
-  entries log;  ///< behind the snapshot
+  entries log;  ///< one for each index after the snapshot
   log_index applied;
   log_position votes_only_from{};
 
@@ -100,6 +100,9 @@ append_request append_of(std::uint64_t previous_index, std::uint64_t previous_te
 append_response accepted_to(std::uint64_t matched);
 vote_response granted();
 entry_ptr make_entry(std::uint64_t index, std::uint64_t term, std::string data = "");
+/// A bundle, unless there is one command.
+entry_ptr make_bundle(std::uint64_t index, std::uint64_t term,
+                      const std::vector<std::string>& commands);
 entry_ptr make_configuration_entry(std::uint64_t index, std::uint64_t term, configuration peers);
 std::vector<node_id> ids(const std::vector<std::uint64_t>& numbers);
 inline bytes text(std::string s) {

@@ -96,8 +96,12 @@ void world::on_fetch(member& m) {
   m.fetches.pop_front();
   raft::entries found;
   std::uint64_t bytes = 0;
-  for (auto i = f.first; i <= f.last; i = raft::next(i)) {
-    auto e = m.log.at(i);
+  // A host may return fewer entries. Ending within a bundle puts acknowledgements, commit indexes
+  // and conflicts there.
+  const bool ends_early = plan_.bundles && chance_.one_in(2);
+  const auto last = ends_early ? std::min(f.last, f.first + chance_.below(4)) : f.last;
+  for (auto i = f.first; i <= last; i = raft::next(found.back()->last())) {
+    auto e = m.log.read(i, last);
     if (e == nullptr) {
       break;
     }

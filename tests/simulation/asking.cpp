@@ -264,6 +264,10 @@ void world::drain(member& m) {
       commands.push_back(asked.has_session ? codec::stamped(entry_of(asked), stamp)
                                            : entry_of(asked));
     }
+    // Few clients make few bundles. A session's command may be repeated, which makes more.
+    if (plan_.bundles && requests_[all[first].request].asked.has_session && chance_.one_in(2)) {
+      commands.resize(commands.size() + 1 + chance_.below(3), raft::bytes(commands.back()));
+    }
     const auto taken =
         m.core->propose(commands, all[first].expected,
                         requests_[all[first].request].asked.has_session ? raft::entry_type::session

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "raft/quorum.hpp"
+#include "tests/raft/unbundled.hpp"
 #include "tests/simulation/world.hpp"
 
 namespace troupe::simulation {
@@ -109,7 +110,10 @@ void world::check_write(member& m, const raft::write& w) {
   }
   auto before = m.core->term_at(raft::previous(first));
   require(before.has_value(), "a write follows on the log");
-  for (const auto& e : w.entries) {
+  if (raft::index_count(w.entries) > w.entries.size()) {
+    trace_.note(happening::bundle_written, m.node, m.group, first.value());
+  }
+  for (const auto& e : raft::testing::unbundled(w.entries)) {
     require(e->term >= *before, "terms never fall along a log");
     groups_[m.group].written(e, *before);
     before = e->term;

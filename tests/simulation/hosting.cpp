@@ -1,5 +1,6 @@
 // Processes starting and stopping, and what a core is told and wants.
 #include "raft/rescue.hpp"
+#include "tests/raft/unbundled.hpp"
 #include "tests/simulation/world.hpp"
 
 namespace troupe::simulation {
@@ -8,6 +9,19 @@ namespace {
 
 /// Shorter than real hosts would wait, so that more meets within it.
 constexpr std::uint64_t stalled_units = 4ULL * tick_units;
+
+/// The start of an append is a valid append. Ending it within a bundle puts acknowledgements,
+/// commit indexes and conflicts there, which is rare otherwise.
+void shorten_bundle(raft::message& msg, chance& random) {
+  auto* const append = std::get_if<raft::append_request>(&msg.body);
+  if (append == nullptr || append->entries.empty()) {
+    return;
+  }
+  auto& last = append->entries.back();
+  if (last->count > 1 && random.one_in(6)) {
+    last = raft::part_of(last, last->index, last->index + random.below(last->count - 1));
+  }
+}
 
 }  // namespace
 
@@ -69,6 +83,7 @@ void world::start(node& n, member& m, bool ran_beside) {
                           held.configurations.end());
   m.core.emplace(options, std::move(held));
   if (plan_.commit_notices) m.core->allow_commit_notices();
+  if (plan_.bundles) m.core->allow_bundles();
   for (const auto peer : n.disconnected) {
     m.core->link_changed(peer, false);
   }
@@ -264,9 +279,10 @@ void world::interpret(member& m, raft::output out) {
   m.appending_term = m.core->soft().role == raft::role::leader ? m.core->soft().term : raft::term{};
   for (auto& msg : out.messages) {
     check_leaving(m, msg);
+    shorten_bundle(msg, chance_);
     post(m, std::move(msg));
   }
-  for (auto& e : out.committed) {
+  for (auto& e : raft::testing::unbundled(out.committed)) {
     m.unapplied.push_back(std::move(e));
   }
   for (const auto& f : out.fetches) {
@@ -319,7 +335,7 @@ void world::issue(member& m, raft::write w) {
     }
   }
   if (!w.entries.empty()) {
-    m.issued_last = w.entries.back()->index;
+    m.issued_last = w.entries.back()->last();
   }
   enqueue(n, {.group = m.group, .write = std::move(w), .compact_to = {}});
 }

@@ -273,6 +273,7 @@ plan plan_of(std::uint64_t seed, const plan_changes& changes, bool deletes) {
   choose_regime(c, p);
   p.puts_off_notices = c.one_in(2);
   p.commit_notices = p.core.seed % 3 != 0;
+  p.bundles = p.core.seed % 5 != 0;
   if (c.one_in(2)) {
     p.faults.add(fault::time_of_day);
   }

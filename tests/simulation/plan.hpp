@@ -35,6 +35,7 @@ struct plan {
   bool owes_ticks = false;        ///< a core is told of ticks when they matter, not one by one
   bool puts_off_notices = false;  ///< a core hears of a write it does not await with its next input
   bool commit_notices = false;    ///< every member understands them
+  bool bundles = false;           ///< likewise
   bool plain_commands = false;    ///< some commands without a session
   std::uint32_t door_units = 0;   ///< a request waits so long in front of its core
   bool single_changes = false;    ///< members change one at a time, without a joint phase

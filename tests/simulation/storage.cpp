@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "raft/bundle.hpp"
+
 namespace troupe::simulation {
 
 // ---- log ------------------------------------------------------------------------------------
@@ -23,7 +25,9 @@ void log_image::perform(const raft::write& w) {
   const auto first = w.entries.front()->index;
   require(first > base_.index && first <= raft::next(last()), "a write leaves no gap in the log");
   entries_.resize(gone_ + raft::distance(base_.index, first) - 1);
-  entries_.insert(entries_.end(), w.entries.begin(), w.entries.end());
+  for (const auto& e : w.entries) {
+    entries_.insert(entries_.end(), e->count, e);
+  }
 }
 
 void log_image::compact_to(raft::log_index index) {
@@ -44,11 +48,27 @@ raft::term log_image::term_at(raft::log_index index) const {
   if (index == base_.index) {
     return base_.term;
   }
-  const auto e = at(index);
+  const auto e = stored(index);
   return e == nullptr ? raft::term{} : e->term;
 }
 
 raft::entry_ptr log_image::at(raft::log_index index) const {
+  return read(index, index);
+}
+
+raft::entry_ptr log_image::read(raft::log_index first, raft::log_index last) const {
+  const auto whole = stored(first);
+  if (whole == nullptr) {
+    return nullptr;
+  }
+  auto end = first;
+  while (end < last && stored(raft::next(end)) == whole) {
+    end = raft::next(end);
+  }
+  return raft::part_of(whole, first, end);
+}
+
+raft::entry_ptr log_image::stored(raft::log_index index) const {
   if (index <= base_.index || index > last()) {
     return nullptr;
   }
@@ -72,7 +92,7 @@ raft::restored_state log_image::restored() const {
   for (auto i = gone_; i < entries_.size(); ++i) {
     const auto& e = *entries_[i];
     if (s.terms.empty() || s.terms.back().second != e.term) {
-      s.terms.emplace_back(e.index, e.term);
+      s.terms.emplace_back(base_.index + (i - gone_ + 1), e.term);
     }
     if (e.peers) {
       s.configurations.emplace_back(e.index, *e.peers);

@@ -30,8 +30,10 @@ class log_image {
   [[nodiscard]] raft::log_index last() const { return base_.index + (entries_.size() - gone_); }
   /// None outside of [base, last].
   [[nodiscard]] raft::term term_at(raft::log_index index) const;
-  /// Null outside of (base, last].
+  /// Null outside of (base, last]. Never a bundle.
   [[nodiscard]] raft::entry_ptr at(raft::log_index index) const;
+  /// Like at(), with as much of its bundle as the log has up to `last`.
+  [[nodiscard]] raft::entry_ptr read(raft::log_index first, raft::log_index last) const;
   /// Whether the member has the entry, or a snapshot that covers it.
   [[nodiscard]] bool holds(raft::log_index index, raft::term t) const {
     return index <= base_.index || term_at(index) == t;
@@ -39,9 +41,11 @@ class log_image {
   [[nodiscard]] const raft::configuration& peers_at(raft::log_index index) const;
 
  private:
+  [[nodiscard]] raft::entry_ptr stored(raft::log_index index) const;
+
   raft::hard_state hard_;
   raft::snapshot_point base_;
-  raft::entries entries_;  ///< behind the base, but for the first `gone_`
+  raft::entries entries_;  ///< for each index after the base, but for the first `gone_`
   std::size_t gone_ = 0;
 };
 

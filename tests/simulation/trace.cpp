@@ -18,6 +18,7 @@ constexpr std::array<const char*, happening_count> names = {
     "became_leader",
     "left_leadership",
     "truncated",
+    "bundle_written",
     "batch_written",
     "batch_synced",
     "batch_survived",

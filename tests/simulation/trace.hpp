@@ -22,6 +22,7 @@ enum class happening : std::uint8_t {
   became_leader,
   left_leadership,
   truncated,
+  bundle_written,
   batch_written,
   batch_synced,
   batch_survived,

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "raft/quorum.hpp"
+#include "tests/raft/unbundled.hpp"
 
 namespace troupe::raft::testing {
 
@@ -162,7 +163,7 @@ void invariants::persisted(const node_view& view, const write& w) {
     require(point.index >= s.handed_out, "a snapshot takes no applied entry back");
     s.handed_out = point.index;
   }
-  for (const auto& e : w.entries) {
+  for (const auto& e : unbundled(w.entries)) {
     const auto before = term_on(d, previous(e->index));
     require(e->term >= before, "terms never fall along a log");
     require(e->term <= d.hard.term, "a term is durable before its entries are");
@@ -179,7 +180,7 @@ void invariants::persisted(const node_view& view, const write& w) {
 void invariants::handed_out(const node_view& view, const entries& committed) {
   auto& s = members_.at(view.id);
   const disk& d = *view.durable;
-  for (const auto& e : committed) {
+  for (const auto& e : unbundled(committed)) {
     require(e->index == next(s.handed_out), "entries are applied in order, once each");
     s.handed_out = e->index;
     require(e->index <= view.machine->commit(), "only what is committed is applied");

@@ -1,5 +1,7 @@
 #include "tests/raft/script/describe.hpp"
 
+#include "raft/bundle.hpp"
+
 namespace troupe::raft::script {
 
 namespace {
@@ -126,6 +128,12 @@ std::string position(raft::term t, log_index i) {
 }
 
 std::string describe(const entry& e) {
+  if (e.count > 1) {
+    auto text = position(e.term, e.index) + ".." + to_string(e.last()) + " EntryBundle";
+    command_reader commands(e);
+    for (std::uint32_t i = 0; i < e.count; ++i) text += " " + quoted(commands.next());
+    return text;
+  }
   const auto at = position(e.term, e.index) + " ";
   if (e.type != entry_type::configuration) {
     return at + "EntryNormal " + quoted(e.data.view());

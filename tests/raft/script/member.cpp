@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "tests/raft/unbundled.hpp"
+
 namespace troupe::raft::script {
 
 member::member(member_setup setup)
@@ -9,6 +11,7 @@ member::member(member_setup setup)
       is_async(setup.is_async),
       holds_snapshots(setup.holds_snapshots),
       sends_commit_notices(setup.sends_commit_notices),
+      makes_bundles(setup.makes_bundles),
       durable(std::move(setup.held)) {
   history_.push_back({durable.applied, std::move(setup.content)});
   start();
@@ -30,7 +33,7 @@ void member::fall_back_to(log_index applied) {
 }
 
 void member::apply(const entries& committed) {
-  for (const auto& e : committed) {
+  for (const auto& e : testing::unbundled(committed)) {
     if (e->index <= durable.applied) {
       continue;  // a snapshot came first
     }

@@ -21,6 +21,7 @@ struct member_setup {
   bool is_async = false;         ///< writes and applies wait for process-append-thread and -apply-
   bool holds_snapshots = false;  ///< snapshots wait for provide-snapshot
   bool sends_commit_notices = false;
+  bool makes_bundles = false;
   disk held;
   std::string content;  ///< the state at `held.applied`
 };
@@ -33,6 +34,7 @@ class member {
   void start() {
     machine.emplace(options, durable.restore());
     if (sends_commit_notices) machine->allow_commit_notices();
+    if (makes_bundles) machine->allow_bundles();
   }
   /// Everything that is not durable is gone.
   void stop();
@@ -51,6 +53,7 @@ class member {
   bool is_async;
   bool holds_snapshots;
   bool sends_commit_notices;
+  bool makes_bundles;
   bool fails_next_append = false;
   bool keeps_failed_append = false;  ///< the write that failed reached the disk all the same
   disk durable;

@@ -51,6 +51,14 @@ void propose(stage& s, command& c) {
   s.after_input(s.at(id));
 }
 
+void propose_together(stage& s, command& c) {
+  const auto id = c.take_id();
+  const auto texts = c.take_values("commands").value_or(std::vector<std::string>{});
+  c.finish();
+  s.propose_together(s.at(id), texts);
+  s.after_input(s.at(id));
+}
+
 std::vector<member_change> changes_from(const std::vector<std::string>& input) {
   static const std::string letters = "vlru";
   static constexpr change_kind kinds[] = {change_kind::add_voter, change_kind::add_learner,
@@ -160,6 +168,7 @@ constexpr verb verbs[] = {
     {"tick-heartbeat", tick_heartbeat},
     {"tick", tick_count},
     {"propose", propose},
+    {"propose-together", propose_together},
     {"propose-conf-change", propose_conf_change},
     {"transfer-leadership", transfer_leadership},
     {"forget-leader", forget_leader},

@@ -25,6 +25,15 @@ void stage::propose(member& m, const std::string& text, std::optional<term> expe
   }
 }
 
+void stage::propose_together(member& m, const std::vector<std::string>& texts) {
+  const auto put = running(m.id()).propose(std::vector<bytes>(texts.begin(), texts.end()));
+  if (put) {
+    out.debug("proposed at " + position(put->term, put->first) + ".." + to_string(put->last));
+  } else {
+    out.error(describe(put.error()));
+  }
+}
+
 void stage::propose_change(member& m, const configuration_change& change) {
   auto& machine = running(m.id());
   const auto put = machine.propose_configuration(change);

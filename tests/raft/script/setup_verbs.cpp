@@ -104,6 +104,7 @@ void add_nodes(stage& s, command& c) {
   setup.options = take_options(c);
   take_into(c, "async-storage-writes", setup.is_async);
   take_into(c, "commit-notices", setup.sends_commit_notices);
+  take_into(c, "bundles", setup.makes_bundles);
   take_into(c, "hold-snapshots", setup.holds_snapshots);
   setup.content = c.take_value("content").value_or("");
   setup.held = take_disk(c);

@@ -160,7 +160,7 @@ void stage::perform(member& m, write w) {
 void stage::hand_out(member& m, const entries& committed) {
   if (m.is_async) {
     out.info("queues to apply " + to_string(committed.front()->index) + ".." +
-             to_string(committed.back()->index));
+             to_string(committed.back()->last()));
     m.applies.push_back(committed);
     return;
   }
@@ -168,7 +168,7 @@ void stage::hand_out(member& m, const entries& committed) {
     out.info("applies " + describe(*e));
   }
   m.apply(committed);
-  m.machine->applied(committed.back()->index);
+  m.machine->applied(committed.back()->last());
 }
 
 void stage::finish_reads(member& m, const output& taken) {
@@ -223,11 +223,11 @@ bool stage::process_apply(member& m) {
   const entries committed = std::move(m.applies.front());
   m.applies.pop_front();
   for (const auto& e : committed) {
-    const bool is_covered = e->index <= m.durable.applied;  // by a snapshot that came first
+    const bool is_covered = e->last() <= m.durable.applied;  // by a snapshot that came first
     out.info((is_covered ? "passes over " : "applies ") + describe(*e));
   }
   m.apply(committed);
-  post({m.id(), m.id(), processed{committed.back()->index}});
+  post({m.id(), m.id(), processed{committed.back()->last()}});
   return true;
 }
 

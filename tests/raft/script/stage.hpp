@@ -55,6 +55,8 @@ class stage {
 
   // ---- requests ---------------------------------------------------------------------------
   void propose(member& m, const std::string& text, std::optional<term> expected);
+  /// With one call of the core. A follower does not pass them on.
+  void propose_together(member& m, const std::vector<std::string>& texts);
   void propose_change(member& m, const configuration_change& change);
   void read(member& m, const std::string& name);
   void tell_read_results();
