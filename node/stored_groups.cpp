@@ -6,6 +6,7 @@
 #include "actors/callback.hpp"
 #include "actors/contained.hpp"
 #include "actors/logging.hpp"
+#include "codec/group_name.hpp"
 #include "codec/unnamed_group.hpp"
 #include "persistence/replica_record.hpp"
 #include "persistence/wording.hpp"
@@ -78,7 +79,7 @@ stored_groups::stored_groups(caf::actor_system& system, persistence::log_store& 
       states_(states),
       grace_(grace),
       names_(data_directory + "/group-names"),
-      registered_{placement::directory_group} {
+      registered_{codec::directory_group} {
   loop_.start(system, [this](time_point now) { return step(now); });
 }
 
