@@ -22,6 +22,8 @@ namespace {
 constexpr std::chrono::milliseconds sweep_interval{100};
 /// The ticker keeps an actor alive until its wake-up, so none is set further ahead.
 constexpr std::chrono::milliseconds sweep_interval_max{1000};
+/// But an idle group with a waiting query should cost nothing.
+constexpr std::chrono::milliseconds idle_sweep_interval_max{30'000};
 constexpr std::chrono::milliseconds stall_pause{5};
 /// Between two attempts at an entry that is held back.
 constexpr backoff_limits hold_pauses{std::chrono::milliseconds{20}, std::chrono::seconds{1}};
@@ -86,10 +88,11 @@ void answer_applied(caller_state& state, const entry_id& e, reply&& r) {
   }
 }
 
-void sweep_by(self_pointer self, clock::time_point deadline) {
+void sweep_by(self_pointer self, clock::time_point deadline,
+              std::chrono::milliseconds interval_max = sweep_interval_max) {
   const auto now = self->clock().now();
   self->state.next_sweep.set(self, self->state.options.ticker,
-                             std::clamp(deadline, now + sweep_interval, now + sweep_interval_max));
+                             std::clamp(deadline, now + sweep_interval, now + interval_max));
 }
 
 void expect(self_pointer self, expect_applied& expected) {
@@ -115,7 +118,15 @@ void ask_processor(caller_state& state, std::vector<waiting_query> queries) {
   // From here on the node must not repeat a lost query, which may be what ended the processor.
   static const auto lost = std::make_shared<const error>(
       error{error_code::no_leader, "the processor exited before it replied to the query", {}});
-  for (auto& query : queries) query.done->if_dropped(lost);
+  for (auto& query : queries) {
+    query.done->if_dropped(lost);
+    if (!query.after) continue;
+    auto add_index = [data = state.data, done = query.done](result r) {
+      if (r && r->index.is_none()) r->index = data->applied();
+      done->answer(std::move(r));
+    };
+    query.done = std::make_shared<promise>(std::move(add_index), lost);
+  }
   if (state.options.mark_skipped) {
     // So the list stays within twice the queries that are pending.
     if (state.asked.size() + queries.size() > state.asked.capacity()) {
@@ -140,8 +151,11 @@ bool may_serve_queries(const caller_state& state) {
   return state.last_late <= state.applied && !state.data->monitor().is_blocked();
 }
 
-void serve_ready_queries(caller_state& state) {
-  if (!may_serve_queries(state)) return;
+void serve_ready_queries(self_pointer self) {
+  auto& state = self->state;
+  if (state.queries.empty() || state.queries.begin()->first > state.applied) return;
+  // No message says when the processor is free.
+  if (!may_serve_queries(state)) return sweep_by(self, self->clock().now());
   const auto end = state.queries.upper_bound(state.applied);
   std::vector<waiting_query> ready;
   for (auto it = state.queries.begin(); it != end; ++it) ready.push_back(std::move(it->second));
@@ -236,7 +250,7 @@ void batch_applied(self_pointer self, apply_done& done) {
   }
   state.applied = done.applied;
   take_back(state);  // the processor may have left some for its next turn
-  serve_ready_queries(state);
+  serve_ready_queries(self);
   announce_election(state);
   apply_next(self);
 }
@@ -380,16 +394,24 @@ void expire(self_pointer self) {
                           "not applied in time; it may still be applied");
     return true;
   });
-  std::erase_if(state.queries, [&](auto& waiting) {
-    if (waiting.second.deadline > now) return false;
-    waiting.second.done->fail(error_code::read_timed_out, "the replica did not catch up in time");
+  auto first_query_deadline = clock::time_point::max();
+  std::erase_if(state.queries, [&](const auto& waiting) {
+    const auto& query = waiting.second;
+    if (query.deadline > now) {
+      first_query_deadline = std::min(first_query_deadline, query.deadline);
+      return false;
+    }
+    const bool is_unchanged = query.after && *query.after >= state.applied;
+    query.done->fail(error_code::read_timed_out,
+                     is_unchanged ? "the state has not passed index " + to_string(*query.after)
+                                  : "the replica did not catch up in time");
     return true;
   });
   // The store is stalled, or the processor slow. Local reads go on meanwhile, as on any replica.
   if (!state.applying.empty() && now >= state.handed_over + sweep_interval) state.last_late = {};
-  serve_ready_queries(state);
+  serve_ready_queries(self);
   if (!state.proposals.empty()) sweep_by(self, first_deadline);
-  if (!state.queries.empty()) sweep_by(self, now);  // no message says when the processor is free
+  if (!state.queries.empty()) sweep_by(self, first_query_deadline, idle_sweep_interval_max);
   if (state.last_late <= state.applied || now >= state.late.due()) return apply_next(self);
   state.next_sweep.set(self, state.options.ticker, state.late.due());
 }
@@ -409,16 +431,27 @@ void take_committed(self_pointer self, raft::entries& entries) {
   state.next_sweep.set(self, state.options.ticker, state.late.due());
 }
 
+raft::log_index first_index_for(const waiting_query& q) {
+  return q.after ? std::max(*q.after, next(*q.after)) : raft::log_index{};  // it must not overflow
+}
+
 void take_queries(self_pointer self, serve_queries& ready) {
   auto& state = self->state;
   const auto now = self->clock().now();
   state.late.queried(now);
   apply_next(self);
-  if (ready.index <= state.applied && may_serve_queries(state)) {
-    return ask_processor(state, std::move(ready.queries));
+  const bool may_serve = may_serve_queries(state);
+  std::vector<waiting_query> due;
+  for (auto& q : ready.queries) {
+    const auto needed = std::max(ready.index, first_index_for(q));
+    if (needed <= state.applied && may_serve) {
+      due.push_back(std::move(q));
+      continue;
+    }
+    sweep_by(self, needed <= state.applied ? now : q.deadline, idle_sweep_interval_max);
+    state.queries.emplace(needed, std::move(q));
   }
-  for (auto& q : ready.queries) state.queries.emplace(ready.index, std::move(q));
-  sweep_by(self, now);
+  ask_processor(state, std::move(due));
 }
 
 fsm_caller_actor::behavior_type make_caller(self_pointer self, fsm_caller_options options) {

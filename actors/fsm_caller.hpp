@@ -15,7 +15,7 @@
 //            applied to the member
 //   blocks   no; a processor that is slow or whose store stalls delays only this member
 //   bound    committed: the core's unapplied_bytes_max; proposals and queries: the group's
-//            admission limit; each has a deadline
+//            admission limit, or the node's limit on waiting queries; each has a deadline
 //   fails    a store that fails stops the node through fatal_handler. Where only memory,
 //            descriptors or room on the disk are short, the entries come again, one at a time and
 //            with pauses, until they are applied: apply_hold says which one waits. A replica that

@@ -286,6 +286,9 @@ struct waiting_query {
   raft::bytes request;
   clock::time_point deadline;
   promise_ptr done;
+  /// See query_options::after. The wait is over when a processor gets the query. A response without
+  /// an index gets the one that is applied when `done` is completed.
+  std::optional<raft::log_index> after{};
 };
 
 /// Queries that may be answered once `index` is applied; index none: at once.

@@ -7,7 +7,7 @@ namespace troupe::codec {
 
 void fields(auto& f, is<catalog_request> auto& m) {
   f.tuple("request", 4);
-  f("action", m.action, as::at_most{static_cast<std::uint64_t>(catalog_action::list)});
+  f("action", m.action, as::at_most{static_cast<std::uint64_t>(catalog_action::find)});
   f("name", m.name, as::binary{request_group_bytes_max});
   f("after", m.after, as::binary{request_group_bytes_max});
   f("limit", m.limit);

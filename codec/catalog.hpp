@@ -23,7 +23,11 @@ inline bool says_catalog_is_unknown(std::string_view message) {
 inline constexpr std::uint32_t catalog_page_max = 10'000;
 
 /// The values are on the wire: never renumber them.
-enum class catalog_action : std::uint8_t { create, remove, list };
+enum class catalog_action : std::uint8_t { create, remove, list, find };
+
+constexpr bool is_change(catalog_action action) {
+  return action == catalog_action::create || action == catalog_action::remove;
+}
 
 struct catalog_request {
   catalog_action action = catalog_action::list;
@@ -33,7 +37,8 @@ struct catalog_request {
   friend bool operator==(const catalog_request&, const catalog_request&) = default;
 };
 
-/// The response to `list`. That to the other actions is empty.
+/// The response to `list`. That to `create` and `find` is the group's exact name, and that to
+/// `remove` is empty.
 struct catalog_page {
   std::vector<std::string> groups{};
   bool has_more = false;

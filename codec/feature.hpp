@@ -197,6 +197,8 @@ enum class feature : std::uint8_t {
   tokens = 4,
   /// A permission can be limited to certain handlers of an actor type.
   narrow_permissions = 4,
+  /// A permission can allow the commands or queries of a kind's groups.
+  group_permissions = 7,
 
   // ---- Nacos ------------------------------------------------------------------------------------
   /// Configurations are published and removed with `RELEASE` and `RELEASE_REMOVE`.

@@ -1,6 +1,7 @@
 #include "codec/request_codec.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <utility>
 
 #include "codec/error_form.hpp"
@@ -12,6 +13,24 @@ namespace troupe::codec {
 namespace {
 
 constexpr std::size_t request_tokens_max = 8;
+
+constexpr char wait_mark = '>';
+
+bool is_query(request_kind kind) {
+  return kind == request_kind::query || kind == request_kind::query_local;
+}
+
+/// A suffix that is not a number in its shortest form stays, as part of a name that no group has.
+void take_wait(request& r) {
+  const auto mark = r.group.find(wait_mark);
+  if (!is_query(r.kind) || mark == std::string::npos) return;
+  const auto digits = std::string_view(r.group).substr(mark + 1);
+  std::uint64_t index = 0;
+  std::from_chars(digits.data(), digits.data() + digits.size(), index);
+  if (digits != std::to_string(index)) return;
+  r.after = raft::log_index{index};
+  r.group.resize(mark);
+}
 
 request take_request(cursor& c, const std::shared_ptr<const void>& owner) {
   request r;
@@ -26,6 +45,7 @@ request take_request(cursor& c, const std::shared_ptr<const void>& owner) {
     r.expected_term = raft::term{c.number("request.expected_term")};
   }
   r.data = part_of(owner, c.binary("request.data"));
+  take_wait(r);
   if (c.ok() && r.kind == request_kind{}) {
     c.refuse("request.kind", "must not be 0");
   }
@@ -93,13 +113,25 @@ std::vector<member_address> take_members(cursor& c) {
 
 }  // namespace
 
+void explain_unknown_wait(error& why) {
+  if (why.code != error_code::unknown_group || why.message.find(wait_mark) == std::string::npos) {
+    return;
+  }
+  why = {error_code::refused, "a node runs a release whose queries cannot wait; upgrade it", {}};
+}
+
 void append_request(const request& r, std::string& out) {
   string_sink sink{out};
   string_packer p(sink);
   p.pack_array(7);
   p.pack_uint64(r.id);
   p.pack_uint8(static_cast<std::uint8_t>(r.kind));
-  pack_text(p, cut_text(r.group, request_group_bytes_max));
+  if (r.after) {
+    const auto suffix = wait_mark + to_string(*r.after);
+    pack_text(p, std::string(cut_text(r.group, request_group_bytes_max - suffix.size())) + suffix);
+  } else {
+    pack_text(p, cut_text(r.group, request_group_bytes_max));
+  }
   // A caller whose time ran out on the way is answered, not disconnected.
   p.pack_uint32(std::max<std::uint32_t>(r.timeout_ms, 1));
   pack(p, r.forwarded);

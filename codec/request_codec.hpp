@@ -36,6 +36,9 @@ struct request {
   bool forwarded = false;        ///< sent by a node on behalf of a client: never forwarded again
   std::optional<raft::term> expected_term;
   raft::bytes data;
+  /// See query_options::after. It is sent as a suffix of `group`, `NAME>INDEX`, so that an earlier
+  /// release rejects the query instead of ignoring the condition.
+  std::optional<raft::log_index> after{};
   friend bool operator==(const request&, const request&) = default;
 };
 
@@ -56,6 +59,9 @@ struct member_address {
   std::string address;  ///< host:port
   friend bool operator==(const member_address&, const member_address&) = default;
 };
+
+/// Replaces the error with which an earlier release rejects a query that has `after`.
+void explain_unknown_wait(error& why);
 
 /// Appended to `out`; a requests (replies) frame body is any number of these one after the other.
 void append_request(const request& r, std::string& out);

@@ -47,6 +47,7 @@ class remote_backend : public groups::timed_backend {
     r.kind = local ? codec::request_kind::query_local : codec::request_kind::query;
     r.group = group;
     r.data = std::move(request);
+    r.after = options.after;
     ask(std::move(r), options.timeout, std::move(done));
   }
 
@@ -230,7 +231,7 @@ troupe::group client::group(const std::string& name) {
 void client::ask_catalog(const codec::catalog_request& request, std::chrono::milliseconds timeout,
                          completion done) {
   codec::request r;
-  const bool reads = request.action == codec::catalog_action::list;
+  const bool reads = !codec::is_change(request.action);
   r.kind = reads ? codec::request_kind::query : codec::request_kind::propose;
   r.group = codec::catalog_name;
   r.data = raft::bytes(codec::encode_catalog_request(request));

@@ -5,6 +5,7 @@
 #include "actors/callback.hpp"
 #include "actors/watched_future.hpp"
 #include "codec/catalog.hpp"
+#include "codec/group_name.hpp"
 
 namespace troupe {
 namespace {
@@ -17,7 +18,25 @@ group_catalog::listed page_in(const result& replied) {
   return group_page{std::move(page->groups), std::move(next)};
 }
 
+completion with_identity(std::function<void(group_catalog::identified)> done) {
+  return [done = std::move(done)](const result& r) {
+    const auto [name, id] = codec::split_exact_name(r ? r->data.view() : "");
+    group_catalog::identified found = group_identity{std::string(name), id};
+    if (id.is_none()) {
+      const error older{error_code::refused,
+                        "the node runs a release that does not report a group's ID; upgrade it",
+                        {}};
+      found = raft::unexpected(r ? older : r.error());
+    }
+    actors::call_back(done, std::move(found));
+  };
+}
+
 }  // namespace
+
+std::string group_identity::exact_name() const {
+  return codec::exact_group_name(name, id);
+}
 
 void group_catalog::change(const codec::catalog_request& request, std::chrono::milliseconds timeout,
                            std::function<void(error)> done) {
@@ -38,6 +57,29 @@ void group_catalog::create_group(const std::string& group, std::chrono::millisec
 std::future<error> group_catalog::create_group(const std::string& group,
                                                std::chrono::milliseconds timeout) {
   return watched_future::of<error>([&](const auto& done) { create_group(group, timeout, done); });
+}
+
+void group_catalog::find_or_create_group(const std::string& group,
+                                         std::chrono::milliseconds timeout,
+                                         std::function<void(identified)> done) {
+  ask_catalog({codec::catalog_action::create, group}, timeout, with_identity(std::move(done)));
+}
+
+std::future<group_catalog::identified> group_catalog::find_or_create_group(
+    const std::string& group, std::chrono::milliseconds timeout) {
+  return watched_future::of<identified>(
+      [&](const auto& done) { find_or_create_group(group, timeout, done); });
+}
+
+void group_catalog::find_group(const std::string& group, std::chrono::milliseconds timeout,
+                               std::function<void(identified)> done) {
+  ask_catalog({codec::catalog_action::find, group}, timeout, with_identity(std::move(done)));
+}
+
+std::future<group_catalog::identified> group_catalog::find_group(
+    const std::string& group, std::chrono::milliseconds timeout) {
+  return watched_future::of<identified>(
+      [&](const auto& done) { find_group(group, timeout, done); });
 }
 
 void group_catalog::remove_group(const std::string& group, std::function<void(error)> done) {

@@ -42,6 +42,8 @@ struct query_request {
   promise_ptr done;
   /// The response is only the read index, and the processor is not asked. Must be linearizable.
   bool is_barrier = false;
+  std::optional<raft::log_index> after{};  ///< see query_options
+  bool is_exact = false;                   ///< it must not reach a later group of the same name
 };
 
 class open_batch;

@@ -12,12 +12,19 @@ error add_actor_processor(node& on, std::string name, processor_maker maker) {
 
 error add_actor_processor_kind(node& on, const std::string& kind,
                                std::function<processor_maker(const std::string& group)> make) {
-  if (!make) return {error_code::invalid_argument, "kind '" + kind + "' has no factory", {}};
-  return on.inside().add_kind(kind, [make = std::move(make)](const std::string& group) {
-    groups::group_spec spec;
+  if (!make) return on.add(kind_definition{kind});
+  return on.add(actor_processor_kind(
+      kind, [make = std::move(make)](const group_context& made) { return make(made.name); }));
+}
+
+kind_definition actor_processor_kind(
+    std::string kind, std::function<processor_maker(const group_context& group)> make) {
+  kind_definition defined{std::move(kind)};
+  if (!make) return defined;
+  defined.describe = [make = std::move(make)](const auto& group, groups::group_spec& spec) {
     spec.make_processor = make(group);
-    return spec;
-  });
+  };
+  return defined;
 }
 
 }  // namespace troupe

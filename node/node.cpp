@@ -208,12 +208,20 @@ error node::add(std::shared_ptr<processor> p, bool needed) {
 }
 
 error node::add_kind(const std::string& kind, processor_factory make) {
-  if (!make) return {error_code::invalid_argument, "kind '" + kind + "' has no factory", {}};
-  return internals_->add_kind(
-      kind, [make = std::move(make), queries = internals_->queries](const std::string& group) {
-        auto made = make(group);
-        return made ? spec_of(std::move(made), queries) : groups::group_spec{};
-      });
+  if (!make) return add(kind_definition{kind});
+  return add(kind_definition{
+      kind, [make = std::move(make)](const group_context& made) { return make(made.name); }});
+}
+
+error node::add(kind_definition added) {
+  if (added.make) {
+    added.describe = [make = std::move(added.make), queries = internals_->queries](
+                         const group_context& group, groups::group_spec& spec) {
+      if (auto made = make(group)) spec = spec_of(std::move(made), queries);
+    };
+  }
+  if (added.describe) return internals_->add_kind(std::move(added));
+  return {error_code::invalid_argument, "kind '" + added.name + "' has no factory", {}};
 }
 
 void node::finish_adding() {

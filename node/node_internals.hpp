@@ -59,9 +59,8 @@ class node::internals : public groups::cluster_parts,
   /// Registers an app. The directory then decides which of its shards this node holds. Errors:
   /// invalid_argument, duplicate_group.
   error add_app(groups::app_spec app);
-  /// The same for a kind; `make` is its app_spec::make_group.
-  error add_kind(const std::string& kind,
-                 std::function<groups::group_spec(const std::string& group)> make);
+  /// The same for a kind, which must have `describe`.
+  error add_kind(kind_definition added);
   /// From now on the node runs the worker apps of the directory. Call it once, after the program
   /// has added its own groups and apps.
   void host_worker_apps(std::function<groups::app_spec(const placement::app_record&)> make);

@@ -43,7 +43,7 @@ raft::expected<groups::group_spec, std::string> spec_from(const groups::app_spec
                                                           raft::group_id id) {
   if (!app.is_kind()) return app.make_replica(shard.shard, id);
   try {
-    auto spec = app.make_group(shard.name());
+    auto spec = app.make_group({shard.name(), id});
     if (spec.make_processor) return spec;
     return raft::unexpected(std::string("returned no processor"));
   } catch (const std::exception& e) {
@@ -75,8 +75,8 @@ error node::internals::add_app(groups::app_spec app) {
   return {};
 }
 
-error node::internals::add_kind(const std::string& kind,
-                                std::function<groups::group_spec(const std::string&)> make) {
+error node::internals::add_kind(kind_definition added) {
+  const auto& kind = added.name;
   if (!codec::is_valid_kind(kind)) {
     return {error_code::invalid_argument,
             "'" + kind + "' is not a valid name for a kind: use a letter, then letters, digits, " +
@@ -88,7 +88,14 @@ error node::internals::add_kind(const std::string& kind,
   app.shard_count = 0;
   const auto versions = monitors->declared(codec::group_id_of(kind));
   app.versions = {versions.lowest, versions.highest};
-  app.make_group = std::move(make);
+  // The backend leads back to the apps, so they must not own it.
+  app.make_group = [describe = std::move(added.describe),
+                    requests = std::weak_ptr(backend)](const group_identity& made) {
+    groups::group_spec spec;
+    describe({made, troupe::group(made.exact_name(), requests.lock())}, spec);
+    return spec;
+  };
+  app.erased = std::move(added.erased);
   for (const auto& [id, record] : log->replicas()) {
     if (record->app == kind && record->is_live()) app.stored_at_start.insert(id);
   }
@@ -220,6 +227,14 @@ void node::internals::start_replica_keeper() {
     }
     groups::group_ids take_awaited() override { return node_.groups->awaited().take(); }
     bool stop(const groups::group_ids& ids) override { return node_.stop_shards(ids); }
+    bool awaits_kind(const persistence::replica_record& shard) override {
+      return shard.is_of_kind() && node_.apps->is_adding() && !node_.apps->find(shard.app);
+    }
+    void tell_kind_of_erasure(raft::group_id id,
+                              const persistence::replica_record& shard) override {
+      const auto kind = node_.apps->find(shard.app);
+      if (kind && kind->erased) actors::call_back(kind->erased, group_identity{shard.name(), id});
+    }
     void erased(raft::group_id id) override {
       node_.nodes_->forget(id);
       node_.monitors->forget(id);

@@ -115,7 +115,9 @@ reply accounts::apply(const command& entry, persistence::state_batch& batch) {
   }
   if (codec::supports(entry.level, codec::feature::narrow_permissions)) {
     const auto narrow = auth::decode_narrow_permission(entry.data.view());
-    if (narrow) return change(*narrow, entry.index, batch);
+    const bool is_early = narrow && auth::is_group_action(narrow->permission.action) &&
+                          !codec::supports(entry.level, codec::feature::group_permissions);
+    if (narrow && !is_early) return change(*narrow, entry.index, batch);
   }
   const auto decoded = auth::decode_command(entry.data.view());
   if (!decoded) return operation_failed("Account", decoded.error().what);

@@ -109,11 +109,11 @@ void module_context::route(std::string method, std::string pattern,
     reject_registration(inside_, "route " + method + ' ' + pattern + ": " + std::string(problem));
     return;
   }
-  auto handle = [handler = std::move(handler)](const http::exchange_ptr& call,
-                                               std::string captured) {
+  auto handle = [handler = std::move(handler), who = inside_.server.http.access.who](
+                    const http::exchange_ptr& call, std::string captured) {
     auto query = std::make_shared<http::parameters>();
     if (query->add_form(call->request().query)) {
-      handler(http_call(call, std::move(query), std::move(captured)));
+      handler(http_call(call, std::move(query), std::move(captured), who));
     } else {
       call->respond(
           http::invalid_argument("query: '%' must be followed by two hexadecimal digits"));
@@ -163,6 +163,11 @@ std::string_view http_call::body() const {
 
 const std::string& http_call::user() const {
   return exchange_->user();
+}
+
+bool http_call::may(std::string_view resource, std::string_view action) const {
+  if (!who_->settings().enabled || who_->is_server(exchange_->request())) return true;
+  return !user().empty() && who_->accounts().permits(user(), resource, action);
 }
 
 void http_call::respond(unsigned status, std::string body, std::string content_type) const {

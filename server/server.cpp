@@ -340,7 +340,7 @@ int serve(const apps::trouped_options& options, const apps::trouped_access& acce
           auto why = http::check_client_request(who->accounts(), user, request, schema_of, is_kind);
           if (why.code != error_code::unknown_group) return why;
           return groups::explain_missing_app_locally(
-              on, std::string(groups::app_named_by(request.group)));
+              on, request.group.substr(0, request.group.find(':')));
         });
   }
   apps::server_assembly server{options, running, http_options_from(options),
@@ -385,6 +385,12 @@ server& server::add_kind(std::string kind, processor_factory make, std::optional
     return on.add_kind(name, make);
   };
   return add(std::move(kind), std::move(add_to), std::move(form));
+}
+
+server& server::add(kind_definition added, std::optional<text_form> form) {
+  auto name = added.name;
+  auto add_to = [added = std::move(added)](node& on, const std::string&) { return on.add(added); };
+  return add(std::move(name), std::move(add_to), std::move(form));
 }
 
 server& server::add(const app& added) {

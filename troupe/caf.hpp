@@ -70,6 +70,10 @@ error add_actor_processor(node& on, std::string name, processor_maker maker);
 error add_actor_processor_kind(node& on, const std::string& kind,
                                std::function<processor_maker(const std::string& group)> make);
 
+/// The same as a kind_definition, for node::add() or server::add(). Set its `erased` if needed.
+kind_definition actor_processor_kind(
+    std::string kind, std::function<processor_maker(const group_context& group)> make);
+
 /// Internal: compiles only for a signature of CAF 0.17.
 template <class Signature>
 struct checked_caf_signature : std::true_type {
@@ -200,6 +204,21 @@ error add_actor_kind(node& on, const std::string& kind, Make make) {
     });
   }
   return {};
+}
+
+/// The same as a kind_definition, for node::add() or server::add(). The third parameter of `make` is
+/// a `const group_context&`.
+template <class Actor, class Make>
+kind_definition actor_kind(std::string kind, Make make) {
+  return actor_processor_kind(std::move(kind), [make](const group_context& group) {
+    return processor_maker([make, group](caf::actor_system& system, const auto& data) {
+      using behavior = typename Actor::behavior_type;
+      return hosted_actor<Actor>::spawn_in(
+          system, [make, group, data](typename Actor::pointer self) -> behavior {
+            return make(self, replica(data), group);
+          });
+    });
+  });
 }
 
 /// Like group::propose().

@@ -28,7 +28,9 @@ using trace_ptr = std::shared_ptr<write_trace>;
 /// The outcome of a successful command or query.
 struct response {
   shared_bytes data;      ///< the processor's reply::data; read it with view()
-  raft::log_index index;  ///< the command's position in the log; none for a query
+  /// The command's position in the log. For a query with query_options::after, the last index that
+  /// its state had applied; for any other query, none.
+  raft::log_index index;
   raft::term term;        ///< the term of that entry; none for a query
 };
 
@@ -65,6 +67,10 @@ struct propose_options {
 struct query_options {
   std::chrono::milliseconds timeout{5'000};
   troupe::consistency consistency = troupe::consistency::linearizable;
+  /// If set, the query waits until the state has applied a later index than this, and its response
+  /// has the index that it read. Pass that to the next query to wait for a change; start with 0.
+  /// If the timeout passes first, the error is read_timed_out.
+  std::optional<raft::log_index> after{};
 };
 
 /// Carries a group's requests, inside a node or from a client. Implement it only to fake a group in

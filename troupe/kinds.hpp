@@ -22,6 +22,27 @@ class processor;
 namespace codec {
 struct catalog_request;
 }
+namespace groups {
+struct group_spec;
+}
+
+/// One group of a kind. A name can be used again after a removal, but an ID is never used again.
+struct group_identity {
+  std::string name;   ///< `KIND:KEY`
+  raft::group_id id;  ///< a restore may give a group another one, so keep it out of the state
+
+  /// `KIND:KEY@ID`. Give it to group() or remove_group() in place of the name: a request then fails
+  /// with unknown_group, rather than reach a later group of that name.
+  [[nodiscard]] std::string exact_name() const;
+  friend bool operator==(const group_identity&, const group_identity&) = default;
+};
+
+/// What a kind_definition's factory gets.
+struct group_context : group_identity {
+  /// The group itself, under its exact name. Its processor may keep this handle, and propose from a
+  /// hook or a thread of its own.
+  troupe::group group;
+};
 
 /// Makes the processor of the group with this name, `KIND:KEY`. It is called each time a node
 /// starts to hold the group: after its creation, a restart or a move. The object lives as long as
@@ -29,6 +50,19 @@ struct catalog_request;
 /// of the node, so it should be quick, and must not wait for a request. If it throws or returns
 /// null, the node logs that and tries again.
 using processor_factory = std::function<std::shared_ptr<processor>(const std::string& group)>;
+
+/// A kind, for node::add() and server::add(). Unlike add_kind(), it shows which group is meant.
+struct kind_definition {
+  std::string name;
+  /// Called like a processor_factory.
+  std::function<std::shared_ptr<processor>(const group_context& group)> make{};
+  /// Optional. This node has erased its replica of the group, after a removal or a move, so delete
+  /// any files that the processor has made. Called on the factory's thread, at least once for each
+  /// replica: a crash can make a later start repeat it. An exception is logged and ignored.
+  std::function<void(const group_identity& group)> erased{};
+  /// Internal: actor_kind() sets it in place of `make`.
+  std::function<void(const group_context& group, groups::group_spec& spec)> describe{};
+};
 
 struct group_list_options {
   std::string after{};         ///< list the names after this one, such as group_page::next
@@ -55,6 +89,7 @@ struct group_page {
 class group_catalog {
  public:
   using listed = raft::expected<group_page, error>;
+  using identified = raft::expected<group_identity, error>;
 
   static constexpr std::chrono::minutes group_change_timeout{1};
 
@@ -69,9 +104,23 @@ class group_catalog {
   [[nodiscard]] std::future<error> create_group(
       const std::string& group, std::chrono::milliseconds timeout = group_change_timeout);
 
+  /// Like create_group(), and returns the group that now has the name.
+  void find_or_create_group(const std::string& group, std::chrono::milliseconds timeout,
+                            std::function<void(identified)> done);
+  [[nodiscard]] std::future<identified> find_or_create_group(
+      const std::string& group, std::chrono::milliseconds timeout = group_change_timeout);
+
+  /// The group that has the name, after every change that had succeeded before the call. Further
+  /// error: unknown_group.
+  void find_group(const std::string& group, std::chrono::milliseconds timeout,
+                  std::function<void(identified)> done);
+  [[nodiscard]] std::future<identified> find_group(
+      const std::string& group, std::chrono::milliseconds timeout = query_options{}.timeout);
+
   /// Deletes the group and its data, also on nodes that are down now. After success, requests get
   /// unknown_group, and the name can be used for a new group. That needs a majority of the group's
-  /// voters. Further error: unknown_group (there is no such group).
+  /// voters. Further error: unknown_group (there is no such group). Pass an exact name if the call
+  /// may be repeated, or it could remove a group that has been created under that name since.
   ///
   /// A node can also erase a group that was added with node::add(), once every node runs without
   /// its processor. That has no timeout, and after refused nothing was changed.

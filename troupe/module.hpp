@@ -15,6 +15,7 @@
 #include "troupe/processor.hpp"
 
 namespace troupe::http {
+class authenticator;
 class exchange;
 class parameters;
 }  // namespace troupe::http
@@ -62,6 +63,9 @@ class http_call {
   [[nodiscard]] std::string_view body() const;
   /// Empty without --auth, on a route for everyone, and for a request from another node.
   [[nodiscard]] const std::string& user() const;
+  /// Whether the user has this permission, such as may("@group:tenant:" + key, "query"). True
+  /// without --auth and for another node. False on a route for everyone, which has no user.
+  [[nodiscard]] bool may(std::string_view resource, std::string_view action) const;
 
   /// Only the first response counts.
   void respond(unsigned status, std::string body,
@@ -72,14 +76,16 @@ class http_call {
  private:
   friend class module_context;
   http_call(std::shared_ptr<http::exchange> exchange, std::shared_ptr<const http::parameters> query,
-            std::string path_parameter)
+            std::string path_parameter, std::shared_ptr<const http::authenticator> who)
       : exchange_(std::move(exchange)),
         query_(std::move(query)),
-        path_parameter_(std::move(path_parameter)) {}
+        path_parameter_(std::move(path_parameter)),
+        who_(std::move(who)) {}
 
   std::shared_ptr<http::exchange> exchange_;
   std::shared_ptr<const http::parameters> query_;
   std::string path_parameter_;
+  std::shared_ptr<const http::authenticator> who_;
 };
 
 /// Who may call a route when the server runs with --auth.

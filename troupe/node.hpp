@@ -166,6 +166,8 @@ class node : public cluster_view, public group_catalog {
   /// groups share one namespace. Appends the name to a file. Errors: duplicate_group,
   /// invalid_argument.
   error add_kind(const std::string& kind, processor_factory make);
+  /// The same, for a factory that needs its group's ID or handle, or a kind with files of its own.
+  error add(kind_definition added);
   /// See group_catalog. For a future or a timeout, call catalog().remove_group(): this function has
   /// no overloads, because programs take its address.
   // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): it hides them on purpose

@@ -142,8 +142,9 @@ class processor {
   processor& operator=(const processor&) = delete;
   virtual ~processor() = default;
 
-  /// The group's name: a letter, then letters, digits, '_' or '-'; at most 64 bytes.
-  [[nodiscard]] virtual std::string group() const = 0;
+  /// The group's name: a letter, then letters, digits, '_' or '-'; at most 64 bytes. Only a
+  /// processor that a kind's factory makes can do without one.
+  [[nodiscard]] virtual std::string group() const { return {}; }
 
   /// Applies one committed command. Runs on every node in log order, and again when a node replays
   /// its log after a crash. It must be deterministic: the proposer puts any time, ID or random

@@ -49,6 +49,8 @@ class server {
   server& add(const app& added);
   /// See node::add_kind(). Groups are then created over HTTP, by troupectl, a client or a module.
   server& add_kind(std::string kind, processor_factory make, std::optional<text_form> form = {});
+  /// The same with a kind_definition.
+  server& add(kind_definition added, std::optional<text_form> form = {});
   /// Adds a group or kind in another way, such as by add_actor_processor() or add_actor_kind().
   server& add(std::string name, group_maker make, std::optional<text_form> form = {});
   /// Adds settings, HTTP routes, metrics or hooks. Modules start in the order in which they were

@@ -17,6 +17,7 @@
 
 #include "cluster/placement/directory/records.hpp"
 #include "groups/messages.hpp"
+#include "troupe/kinds.hpp"
 
 namespace troupe::groups {
 
@@ -42,7 +43,9 @@ struct app_spec {
   /// When it replaced an app with another count, unless the node was starting.
   std::optional<clock::time_point> resharded_at{};
   /// A kind has this in place of `make_replica`. It may throw.
-  std::function<group_spec(const std::string& group)> make_group{};
+  std::function<group_spec(const group_identity& group)> make_group{};
+  /// Of a kind; may be empty. See kind_definition::erased.
+  std::function<void(const group_identity& group)> erased{};
   /// Of a kind: the groups that the node had stored when the kind was added. Readiness ignores the
   /// others, or every creation would make the node unready for a moment.
   std::set<raft::group_id> stored_at_start{};

@@ -42,6 +42,7 @@ struct change_waiter {
 /// Equal requests that came before it began share one change.
 struct group_change {
   bool is_removal = false;
+  raft::group_id only{};  ///< of a removal by exact name
   std::vector<change_waiter> waiters{};
   int steps = 0;             ///< that have begun
   bool may_be_made = false;  ///< a proposal was sent, or the directory shows the change
@@ -59,6 +60,14 @@ error removed_meanwhile(const std::string& group) {
   return {error_code::unknown_group, "group '" + group + "' was removed meanwhile", {}};
 }
 
+/// The response to `create` and `find`, from this node's view of the directory.
+result identify(const cluster_parts& node, const std::string& group) {
+  raft::expected<std::string, error> found = std::string();
+  node.cluster->read([&](const auto& state) { found = exact_name_in(state, group); });
+  if (!found) return raft::unexpected(std::move(found).error());
+  return response{raft::bytes(*std::move(found)), {}, {}};
+}
+
 /// Code ok unless the cluster needs an upgrade.
 error check_level_for_kinds(const node_facts& facts) {
   auto why = check_level(facts, codec::feature::kinds, "a kind");
@@ -71,6 +80,7 @@ struct group_changer::events {
   struct request {
     std::string group;
     bool is_removal = false;
+    raft::group_id only;
     change_waiter waiter;
   };
   /// What a change was waiting for has ended. Unless it `is_final`, the change asks for a new step.
@@ -126,8 +136,9 @@ class group_changer::changes {
   void add(events::request request) {
     auto& queue = by_group_[request.group];
     if (queue.empty()) ready_.push_back(request.group);
-    if (queue.empty() || queue.back().steps > 0 || queue.back().is_removal != request.is_removal) {
-      queue.push_back({request.is_removal});
+    if (queue.empty() || queue.back().steps > 0 || queue.back().is_removal != request.is_removal ||
+        queue.back().only != request.only) {
+      queue.push_back({request.is_removal, request.only});
     }
     expiry_at_ = std::min(expiry_at_, request.waiter.deadline);
     queue.back().waiters.push_back(std::move(request.waiter));
@@ -142,9 +153,14 @@ class group_changer::changes {
     } else {
       ready_.push_back(group);
     }
-    for (const auto& waiter : ended.waiters) {
-      why.code == error_code::ok ? waiter.done->answer(response{}) : waiter.done->fail(why);
+    result outcome = response{};
+    if (why.code != error_code::ok) {
+      outcome = raft::unexpected(why);
+    } else if (!ended.is_removal) {
+      outcome = identify(node_, group);
+      if (!outcome) outcome = raft::unexpected(removed_meanwhile(group));
     }
+    for (const auto& waiter : ended.waiters) waiter.done->answer(outcome);
   }
 
   void pause(const std::string& group, std::string obstacle) {
@@ -251,7 +267,7 @@ class group_changer::changes {
     const auto limit = groups_limit(*node_.groups);
     group_step step;
     node_.cluster->read([&](const placement::directory& state) {
-      step = change.is_removal ? next_removal_step(state, group, change.removing)
+      step = change.is_removal ? next_removal_step(state, group, change.removing, change.only)
                                : next_creation_step(state, group, is_expected, limit);
     });
     change.removing = step.removing;
@@ -451,17 +467,21 @@ void group_changer::ask(const codec::catalog_request& request, std::chrono::mill
     why = {error_code::overloaded, "a node makes at most 16,384 changes of groups at once", {}};
   }
   if (why.code != error_code::ok) return done(raft::unexpected(std::move(why)));
-  if (request.action == codec::catalog_action::list) return list(request, timeout, std::move(done));
+  if (!codec::is_change(request.action)) return read(request, timeout, std::move(done));
   const change_waiter waiter{deadline_after(clock::now(), timeout),
                              std::make_shared<actors::promise>(std::move(done), stopping), places_};
   const bool is_removal = request.action == codec::catalog_action::remove;
-  inbox_->post([&](events& mail) { mail.added.push_back({request.name, is_removal, waiter}); });
+  const auto wanted = codec::split_exact_name(request.name);
+  inbox_->post([&](events& mail) {
+    mail.added.push_back({std::string(wanted.name), is_removal, wanted.id, waiter});
+  });
 }
 
-void group_changer::list(const codec::catalog_request& request, std::chrono::milliseconds timeout,
+void group_changer::read(const codec::catalog_request& request, std::chrono::milliseconds timeout,
                          completion done) const {
   auto respond = [node = node_, request, done = std::move(done)](const error& why) {
     if (why.code != error_code::ok) return done(raft::unexpected(why));
+    if (request.action == codec::catalog_action::find) return done(identify(node, request.name));
     const bool is_expected = expects_kind(node, request.name);
     raft::expected<codec::catalog_page, error> page = codec::catalog_page{};
     node.cluster->read(

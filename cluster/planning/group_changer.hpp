@@ -46,7 +46,7 @@ class group_changer {
   struct events;
   class changes;
 
-  void list(const codec::catalog_request& request, std::chrono::milliseconds timeout,
+  void read(const codec::catalog_request& request, std::chrono::milliseconds timeout,
             completion done) const;
 
   const cluster_parts node_;

@@ -18,6 +18,13 @@ group_step failed_step(error_code code, std::string why) {
   return {group_step::action::fail, {code, std::move(why), {}}};
 }
 
+error no_such_group(const std::string& group, bool has_other_id) {
+  return {error_code::unknown_group,
+          has_other_id ? "group '" + group + "' has another ID: it was removed and created again"
+                       : "there is no group '" + group + "'",
+          {}};
+}
+
 /// For a name that the directory does not have as a kind. Waits if it is about to.
 group_step without_kind(const placement::directory& state, const std::string& kind,
                         bool is_expected) {
@@ -59,7 +66,11 @@ error check_catalog_request(const codec::catalog_request& request) {
   };
   const auto quoted = "'" + printable_name(request.name) + "'";
   if (request.action != codec::catalog_action::list) {
-    if (!codec::kind_named_by(request.name).empty()) return {};
+    const auto [name, id] = codec::split_exact_name(request.name);
+    if (!id.is_none() && request.action == codec::catalog_action::create) {
+      return invalid(quoted + " has an ID, but the cluster chooses that of a new group");
+    }
+    if (!codec::kind_named_by(name).empty()) return {};
     return invalid(quoted +
                    " is not KIND:KEY with a key of 1 to 128 letters, digits, '.', '_' or '-'");
   }
@@ -92,12 +103,12 @@ group_step next_creation_step(const placement::directory& state, const std::stri
 }
 
 group_step next_removal_step(const placement::directory& state, const std::string& group,
-                             raft::group_id removing) {
+                             raft::group_id removing, raft::group_id only) {
   if (removing.is_none()) {
     const auto* id = placement::lookup(state.group_ids, group);
     if (id == nullptr) id = placement::lookup(state.closing_ids, group);
-    if (id == nullptr) {
-      return failed_step(error_code::unknown_group, "there is no group '" + group + "'");
+    if (id == nullptr || (!only.is_none() && *id != only)) {
+      return {group_step::action::fail, no_such_group(group, id != nullptr)};
     }
     removing = *id;
   }
@@ -109,6 +120,18 @@ group_step next_removal_step(const placement::directory& state, const std::strin
     return waiting_step(why_closing(*closing), removing);
   }
   return {group_step::action::finish, {}, removing};
+}
+
+raft::expected<std::string, error> exact_name_in(const placement::directory& state,
+                                                 std::string_view group) {
+  const auto wanted = codec::split_exact_name(group);
+  const std::string name(wanted.name);
+  const bool is_of_kind = state.is_kind(std::string(codec::kind_named_by(name)));
+  const auto* id = is_of_kind ? placement::lookup(state.group_ids, name) : nullptr;
+  if (id == nullptr || (!wanted.id.is_none() && *id != wanted.id)) {
+    return raft::unexpected(no_such_group(name, id != nullptr));
+  }
+  return codec::exact_group_name(name, *id);
 }
 
 raft::expected<codec::catalog_page, error> page_of_kind(const placement::directory& state,

@@ -34,9 +34,14 @@ group_step next_creation_step(const placement::directory& state, const std::stri
                               bool is_expected, std::size_t groups_limit = placement::groups_max);
 
 /// `removing` is that of the previous step, or none at first. It keeps a removal that is repeated
-/// from reaching a later group of the same name.
+/// from reaching a later group of the same name. `only`, unless none, is the ID that the caller has
+/// given.
 group_step next_removal_step(const placement::directory& state, const std::string& group,
-                             raft::group_id removing);
+                             raft::group_id removing, raft::group_id only = {});
+
+/// The exact name of the kind's group that has this name or exact name. Error: unknown_group.
+raft::expected<std::string, error> exact_name_in(const placement::directory& state,
+                                                 std::string_view group);
 
 /// Error: refused (there is no such kind).
 raft::expected<codec::catalog_page, error> page_of_kind(const placement::directory& state,

@@ -199,7 +199,8 @@ persistence::status shard_replicas::write_tombstones(shards& all) {
 }
 
 persistence::status shard_replicas::erase_states(shards& all) {
-  const auto ids = needing(replica_action::erase_state, all);
+  auto ids = needing(replica_action::erase_state, all);
+  std::erase_if(ids, [&](raft::group_id id) { return node_.host->awaits_kind(all.at(id).stored); });
   if (ids.empty()) return {};
   if (auto erased = node_.states->erase_all(std::vector(ids.begin(), ids.end())); !erased.ok()) {
     return erased;
@@ -207,6 +208,7 @@ persistence::status shard_replicas::erase_states(shards& all) {
   persistence::replica_records records;
   for (const auto id : ids) {
     node_.host->erased(id);
+    node_.host->tell_kind_of_erasure(id, all.at(id).stored);
     auto record = std::make_shared<replica_record>(all.at(id).stored);
     record->created.reset();
     actors::log_as(record->is_of_kind() ? actors::severity::debug : actors::severity::info,
@@ -284,7 +286,9 @@ void shard_replicas::conclude(const shards& all, outcome& next) {
       const auto order = each.seen.is_awaited ? placement::generation{} : stored.tombstone->order;
       next.to_confirm.push_back({id, node_.self, order});
     }
-    if (stored.is_of_kind() && blocked_.contains(id)) next.to_retry.insert(id);
+    if (stored.is_of_kind() && (blocked_.contains(id) || action == replica_action::erase_state)) {
+      next.to_retry.insert(id);
+    }
   }
 }
 

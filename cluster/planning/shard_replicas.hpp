@@ -56,6 +56,13 @@ class replica_host {
   [[nodiscard]] virtual group_ids take_awaited() { return {}; }
   /// True once these replicas can write no more. False: call it again later.
   virtual bool stop(const group_ids& ids) = 0;
+  /// Whether the program may still add this replica's kind, which must learn of an erasure.
+  [[nodiscard]] virtual bool awaits_kind(const persistence::replica_record& /*shard*/) {
+    return false;
+  }
+  /// Comes before the replica's record says that it is erased, so a crash repeats it.
+  virtual void tell_kind_of_erasure(raft::group_id /*id*/,
+                                    const persistence::replica_record& /*shard*/) {}
   /// The node has no state of the replica any more.
   virtual void erased(raft::group_id id) = 0;
   /// Whether `unknown_shards` is marked as a copy.

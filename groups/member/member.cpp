@@ -172,7 +172,7 @@ void member::query(query_request&& r) {
   if (needs_flush) return queries_.push_back(std::move(r));
   // A local read takes whatever is applied here, so Raft has no part in it.
   actors::serve_queries job;
-  job.queries.push_back({std::move(r.request), r.deadline, std::move(r.done)});
+  job.queries.push_back({std::move(r.request), r.deadline, std::move(r.done), r.after});
   send(replica_.fsm_caller, std::move(job));
 }
 
@@ -490,7 +490,8 @@ void member::postpone(propose_request&& r) {
 }
 
 void member::postpone(query_request&& r) const {
-  send(replica_.node.forwarder, retry_query{replica_.spec.name, std::move(r)});
+  auto group = r.is_exact ? replica_.spec.exact_name() : replica_.spec.name;
+  send(replica_.node.forwarder, retry_query{std::move(group), std::move(r)});
 }
 
 void member::postpone(std::vector<query_request> queries) const {
@@ -665,7 +666,7 @@ void member::serve_queries(raft::log_index index, std::vector<query_request> que
   if (queries.empty()) return;
   actors::serve_queries job{index, {}};
   for (auto& q : queries) {
-    job.queries.push_back({std::move(q.request), q.deadline, std::move(q.done)});
+    job.queries.push_back({std::move(q.request), q.deadline, std::move(q.done), q.after});
   }
   send_direct(replica_.fsm_caller, std::move(job));
 }

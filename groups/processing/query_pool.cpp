@@ -80,6 +80,18 @@ struct query_pool::desk {
 
 namespace {
 
+/// Commits go on meanwhile. If they never pause, the index is one that the view has passed.
+std::pair<std::unique_ptr<persistence::state_view>, raft::log_index> view_with_index(
+    persistence::group_state& data, bool needs_index) {
+  constexpr int attempts_max = 8;
+  if (!needs_index) return {data.view(), {}};
+  for (int attempt = 1;; ++attempt) {
+    const auto index = data.applied();
+    auto view = data.view();
+    if (data.applied() == index || attempt == attempts_max) return {std::move(view), index};
+  }
+}
+
 query_worker_actor::behavior_type make_worker(query_worker_actor::pointer self,
                                               std::shared_ptr<query_pool::desk> desk) {
   return {[=](answer_next) {
@@ -89,7 +101,8 @@ query_worker_actor::behavior_type make_worker(query_worker_actor::pointer self,
     auto* const monitor = monitored == nullptr ? nullptr : &monitored->monitor();
     std::optional<actors::processor_call> call;
     if (monitor != nullptr) call.emplace(*monitor, actors::activity::pooled_query);
-    answer_query(*next->answerer, next->query, *next->data->view(), self->clock().now(), monitor);
+    const auto [view, index] = view_with_index(*next->data, next->query.after.has_value());
+    answer_query(*next->answerer, next->query, *view, self->clock().now(), monitor, index);
     actors::send(query_worker_actor(self), answer_next{});
   }};
 }
@@ -98,7 +111,7 @@ query_worker_actor::behavior_type make_worker(query_worker_actor::pointer self,
 
 void answer_query(const processor& p, actors::waiting_query& query,
                   const persistence::state_view& view, clock::time_point now,
-                  actors::apply_monitor* monitor) {
+                  actors::apply_monitor* monitor, raft::log_index index) {
   auto& done = *query.done;
   if (query.deadline <= now) {
     return done.fail(error_code::read_timed_out, "the query timed out in the queue");
@@ -109,7 +122,7 @@ void answer_query(const processor& p, actors::waiting_query& query,
     return fail_reading(done, read);
   }
   if (!r.success) return done.fail({r.code, std::move(r.error), {}, r.reason});
-  done.answer(response{raft::bytes(std::move(r.data)), {}, {}});
+  done.answer(response{raft::bytes(std::move(r.data)), index, {}});
 }
 
 query_pool::query_pool(caf::actor_system& system, std::size_t workers, std::uint32_t queries_max)

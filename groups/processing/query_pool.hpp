@@ -25,7 +25,7 @@ namespace troupe::groups {
 /// Answers the query with `p` on this view, on the caller's thread.
 void answer_query(const processor& p, actors::waiting_query& query,
                   const persistence::state_view& view, clock::time_point now,
-                  actors::apply_monitor* monitor = nullptr);
+                  actors::apply_monitor* monitor = nullptr, raft::log_index index = {});
 
 class query_pool {
  public:

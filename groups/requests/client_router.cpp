@@ -135,6 +135,7 @@ void ask(router_self self, client_request& r) {
                        request.kind == codec::request_kind::propose_session;
   auto done = [me = client_router_actor(self), asked = std::move(r), node,
                under_way = known.under_way](result answered) mutable {
+    if (!answered && asked.request.after) codec::explain_unknown_wait(answered.error());
     if (answered || !is_retriable(answered.error().code) || is_full(answered.error().code)) {
       return asked.done->answer(std::move(answered));
     }
@@ -155,6 +156,10 @@ void wait(router_self self, client_request r) {
 
 void try_elsewhere(router_self self, client_answer& a) {
   auto& state = self->state;
+  const bool is_late = a.asked.deadline <= self->clock().now() + router_pause;
+  if (a.asked.request.after && a.why.code == error_code::read_timed_out && is_late) {
+    return a.asked.done->fail(a.why);  // it has waited in vain, which does not mean that none leads
+  }
   auto& leaders = state.leaders;
   const auto group = name_in(a.asked);
   adopt_exact_name(a.asked.request, a.why.message);

@@ -225,6 +225,7 @@ void ask(self_pointer self, const routed_ptr& p, known_way way) {
                   asked = name == 0 ? nullptr : state.asked](result outcome) mutable {
     place.reset();
     if (asked && !asked->take(p->group, name)) return;
+    if (!outcome && p->request.after) codec::explain_unknown_wait(outcome.error());
     const auto code = outcome ? error_code::ok : outcome.error().code;
     if (p->from != request_source::relayed && may_repeat(code, !is_named || p->trace)) {
       return send(me, hop_ended{p, std::move(outcome).error(), true});
@@ -352,7 +353,9 @@ struct relayed_request final : routed_request {
 void look_again(self_pointer self, const routed_ptr& p) {
   p->has_current_directory = true;
   // A query may as well go to a later group of that name.
-  if (p->from == request_source::program && !changes_state(p->request)) p->group = shown_name(*p);
+  if (p->from == request_source::program && !p->is_exact && !changes_state(p->request)) {
+    p->group = shown_name(*p);
+  }
   const auto& placement = self->state.options.placement;
   placement->catch_up([me = forwarder_actor(self), p, placement](const error& why) {
     const bool is_remote = p->from == request_source::redirected;
@@ -424,6 +427,10 @@ void after_hop(self_pointer self, const hop_ended& ended) {
     }
   }
   if (!is_repeated) return;
+  const bool is_late = p->deadline <= self->clock().now() + pause_after(p->pauses);
+  if (p->request.after && why.code == error_code::read_timed_out && is_late) {
+    return p->done->fail(why);  // it has waited in vain, which does not mean that no node leads
+  }
   if (why.code == error_code::unknown_group && p->from == request_source::replica && p->trace) {
     // The other node's program does not know traces.
     std::exchange(p->trace, nullptr)->reached("forwarded again without the trace");

@@ -52,6 +52,7 @@ struct routed_request {
   trace_ptr trace;
   group_entry::service needs = group_entry::service::all;
   bool may_wait = false;  ///< a query that the other node may hold for long
+  bool is_exact = false;  ///< the caller has given `group` as an exact name
 
   // Only for the forwarder.
   hop last;

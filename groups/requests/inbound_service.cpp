@@ -156,7 +156,7 @@ void inbound_service::requests(std::vector<codec::request> arrived,
         continue;
       }
       case codec::request_kind::query:
-        together.query(r.group, std::move(r.data), {timeout, consistency::linearizable},
+        together.query(r.group, std::move(r.data), {timeout, consistency::linearizable, r.after},
                        std::move(done));
         continue;
       case codec::request_kind::query_local:
@@ -172,7 +172,8 @@ void inbound_service::requests(std::vector<codec::request> arrived,
           parts_->answer(r.group, std::move(r.data), std::move(done));
           continue;
         }
-        together.query(r.group, std::move(r.data), {timeout, consistency::local}, std::move(done));
+        together.query(r.group, std::move(r.data), {timeout, consistency::local, r.after},
+                       std::move(done));
         continue;
       default:
         administer(std::move(r), std::move(done));

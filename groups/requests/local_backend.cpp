@@ -87,12 +87,20 @@ propose_request proposal(const group_entry_ptr& entry, raft::bytes command,
           std::move(trace)};
 }
 
-template <class Done>
-query_request question(const group_entry_ptr& entry, raft::bytes request,
-                       const query_options& options, Done done, clock::time_point now) {
-  auto promised = admitted(entry, request.size(), std::move(done));
-  return {std::move(request), options.consistency, deadline_after(now, options.timeout),
-          std::move(promised)};
+bool is_exact_name(std::string_view group) {
+  return !codec::split_exact_name(group).id.is_none();
+}
+
+/// A gate would serve the query without the wait.
+bool rejects_wait(group_entry& entry, const raft::bytes& request, const query_options& options,
+                  const completion& done) {
+  if (!options.after || entry.gate() == nullptr) return false;
+  entry.leave(request.size());
+  fail(done, {error_code::invalid_argument,
+              "after: is only for the groups of your own processors; use a watch for '" +
+                  entry.name() + "'",
+              {}});
+  return true;
 }
 
 /// A query that the group's gate holds gives up its place: the gate has its own limit.
@@ -175,7 +183,8 @@ struct local_backend::shard_request final : routed_request {
     } else if (request.kind == kind::query || request.kind == kind::query_local) {
       const auto wanted =
           request.kind == kind::query ? consistency::linearizable : consistency::local;
-      backend.query(group, request.data, {left, wanted}, std::move(then));
+      backend.query(is_exact ? group : entry.name(), request.data, {left, wanted, request.after},
+                    std::move(then));
     } else {
       const bool in_session = request.kind == kind::propose_session;
       backend.propose(group, request.data, {left, request.expected_term, in_session, trace.get()},
@@ -257,10 +266,12 @@ std::shared_ptr<local_backend::shard_request> local_backend::routed(const std::s
                                                                     clock::time_point deadline) {
   auto p = std::make_shared<shard_request>(*this, std::move(sent));
   p->group = group;
+  p->is_exact = is_exact_name(group);
   p->needs = needs;
   p->deadline = deadline;
   const auto& placement = routing_->placement;
-  p->may_wait = placement && placement->may_wait(group, p->request.data.view());
+  p->may_wait =
+      p->request.after || (placement && placement->may_wait(group, p->request.data.view()));
   return p;
 }
 
@@ -285,6 +296,7 @@ std::shared_ptr<local_backend::shard_request> local_backend::routed(const std::s
   const auto wanted = options.consistency;
   auto sent = request_of(wanted == consistency::local ? kind::query_local : kind::query,
                          std::move(request));
+  sent.after = options.after;
   return routed(group, std::move(sent), service_for(wanted), deadline_after(now, options.timeout));
 }
 
@@ -376,6 +388,24 @@ void local_backend::propose(const std::string& group, raft::bytes command,
   submit(or_routed(entry, service::all, std::move(again), std::move(done)));
 }
 
+template <class Done>
+std::optional<query_request> local_backend::question(const group_entry_ptr& entry,
+                                                     const std::string& group, raft::bytes request,
+                                                     const query_options& options, Done done,
+                                                     clock::time_point now) {
+  const auto bytes = request.size();
+  if (options.after) entry->leave(bytes);
+  auto promised = options.after ? waiting_->admit(bytes, std::move(done), entry->not_taken())
+                                : admitted(entry, bytes, std::move(done));
+  if (!promised) return std::nullopt;
+  return query_request{.request = std::move(request),
+                       .consistency = options.consistency,
+                       .deadline = deadline_after(now, options.timeout),
+                       .done = std::move(promised),
+                       .after = options.after,
+                       .is_exact = is_exact_name(group)};
+}
+
 void local_backend::query(const std::string& group, raft::bytes request,
                           const query_options& options, completion done) {
   if (auto* const call = actors::processor_call::current()) call->note_request();
@@ -385,14 +415,18 @@ void local_backend::query(const std::string& group, raft::bytes request,
   if (is_routed(entry, needs, request.size())) {
     return shard_request::submit(routed(group, std::move(request), options, now), std::move(done));
   }
-  if (!admit(entry, group, request.view(), done) || is_held(*entry, request, options, done)) return;
-  auto again = [this, to = entry.get(), request, options, now] {
-    return routed(to->name(), request, options, now);
+  if (!admit(entry, group, request.view(), done) || rejects_wait(*entry, request, options, done) ||
+      is_held(*entry, request, options, done)) {
+    return;
+  }
+  auto again = [this, to = entry.get(), is_exact = is_exact_name(group), request, options, now] {
+    return routed(is_exact ? to->exact_name() : to->name(), request, options, now);
   };
-  auto asked = question(entry, std::move(request), options,
+  auto asked = question(entry, group, std::move(request), options,
                         or_routed(entry, needs, std::move(again), std::move(done)), now);
-  mark_if_dropped(*asked.done);
-  hand_over(entry, std::move(asked));
+  if (!asked) return;
+  mark_if_dropped(*asked->done);
+  hand_over(entry, *std::move(asked));
 }
 
 void local_backend::transfer(const std::string& group, const std::string& peer,
@@ -532,7 +566,7 @@ void gathered_requests::propose(const std::string& group, raft::bytes command,
 void gathered_requests::query(const std::string& group, raft::bytes request,
                               const query_options& options, completion done) {
   auto* const to = admit(group, request.view(), false, done);
-  if (to == nullptr) return;
+  if (to == nullptr || rejects_wait(*to->to, request, options, done)) return;
   auto* const gate = client_ == nullptr ? nullptr : to->to->gate();
   if (gate != nullptr && !readmit(*to, gate->screen_query(request, *client_), request, done)) {
     return;
@@ -542,8 +576,8 @@ void gathered_requests::query(const std::string& group, raft::bytes request,
     return;
   }
   if (is_held(*to->to, request, options, done)) return;
-  to->requests.queries.push_back(
-      question(to->to, std::move(request), options, std::move(done), now_));
+  auto asked = backend_.question(to->to, group, std::move(request), options, std::move(done), now_);
+  if (asked) to->requests.queries.push_back(*std::move(asked));
 }
 
 void gathered_requests::hand_over() {

@@ -11,9 +11,11 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "groups/requests/timed_backend.hpp"
+#include "groups/requests/waiting_queries.hpp"
 #include "groups/tables/local_groups.hpp"
 #include "groups/tables/node_parts.hpp"
 
@@ -35,6 +37,8 @@ class local_backend : public timed_backend {
 
   /// Call it before the first request. Without it, only the groups on this node are known.
   void route_to_shards(const node_parts& node);
+  /// A graceful shutdown has begun: queries no longer wait for an index.
+  void drain() { waiting_->drain(); }
   /// From now on every request is told that the node is stopping.
   void stop();
 
@@ -87,6 +91,11 @@ class local_backend : public timed_backend {
   void administer(const std::string& group, const group_entry_ptr& entry, codec::request sent,
                   clock::time_point deadline, bool may_forward, Make make, completion done);
 
+  /// The message for a query that admit() has let in. Nullopt: `done` has got an error.
+  template <class Done>
+  std::optional<query_request> question(const group_entry_ptr& entry, const std::string& group,
+                                        raft::bytes request, const query_options& options,
+                                        Done done, clock::time_point now);
   /// The group, with room for this request; else `done` was told why not.
   bool admit(const group_entry_ptr& entry, const std::string& group, std::string_view request,
              const completion& done) const;
@@ -96,6 +105,7 @@ class local_backend : public timed_backend {
   std::function<clock::time_point()> now_;  ///< what deadlines are counted from
   std::shared_ptr<routing> routing_;        ///< null without route_to_shards()
   std::atomic<bool> is_stopping_{false};
+  const std::shared_ptr<waiting_queries> waiting_ = std::make_shared<waiting_queries>();
 };
 
 /// Each group is told of all its requests in one message: a message costs more than the request.

@@ -56,23 +56,38 @@ std::string_view without_admin(std::string_view path) {
   return path.starts_with("/admin/") ? path.substr(admin.size()) : path;
 }
 
-/// The group of a kind that the request creates or removes, or the kind that it lists; else empty.
+/// The decoded rest of the path; empty if the path has other ends.
+std::string path_between(const request& r, std::string_view before, std::string_view after) {
+  const auto rest = r.path.substr(r.path.starts_with(before) ? before.size() : r.path.size());
+  if (!rest.ends_with(after)) return {};
+  return percent_decode(rest.substr(0, rest.size() - after.size())).value_or("");
+}
+
+/// The group of a kind in /admin/v1/groups/GROUP`after`; else empty.
+std::string group_before(const request& r, std::string_view after) {
+  auto group = path_between(r, "/admin/v1/groups/", after);
+  return codec::kind_named_by(codec::split_exact_name(group).name).empty() ? "" : group;
+}
+
+/// The group of a kind that the request creates, finds or removes, or the kind that it lists; else
+/// empty.
 std::string catalog_subject_of(const request& r) {
-  const auto between = [&r](std::string_view before, std::string_view after) {
-    const auto rest = r.path.substr(r.path.starts_with(before) ? before.size() : r.path.size());
-    if (!rest.ends_with(after)) return std::string();
-    return percent_decode(rest.substr(0, rest.size() - after.size())).value_or("");
-  };
-  if (mode_of(r.method) == access_mode::read) {
-    const auto kind = between("/admin/v1/kinds/", "/groups");
-    return codec::is_valid_kind(kind) ? kind : "";
-  }
-  const auto group = between("/admin/v1/groups/", "");
-  return codec::kind_named_by(group).empty() ? "" : group;
+  if (mode_of(r.method) == access_mode::write) return group_before(r, "");
+  const auto kind = path_between(r, "/admin/v1/kinds/", "/groups");
+  return codec::is_valid_kind(kind) ? kind : group_before(r, "/id");
 }
 
 std::vector<resource> touched_groups(const request& r, const form_ptr& /*form*/) {
   return {resource_of_groups(catalog_subject_of(r))};
+}
+
+/// The group of a kind that gets a command or a query as text; else empty.
+std::string group_used_by(const request& r) {
+  return group_before(r, mode_of(r.method) == access_mode::write ? "/command" : "/query");
+}
+
+std::vector<resource> used_groups(const request& r, const form_ptr& /*form*/) {
+  return {resource_to_use(group_used_by(r), mode_of(r.method) == access_mode::write)};
 }
 
 }  // namespace
@@ -100,6 +115,7 @@ access_need need_of(const request& r) {
   if (!catalog_subject_of(r).empty()) {
     return {access_class::permitted, mode_of(r.method), touched_groups};
   }
+  if (!group_used_by(r).empty()) return {access_class::permitted, access_mode::narrow, used_groups};
   const auto nacos_path = nacos_path_of(r);
   const auto found = nacos_path ? first_match(nacos_rules, r.method, *nacos_path)
                                 : first_match(own_rules, r.method, r.path);

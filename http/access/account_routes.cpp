@@ -5,6 +5,7 @@
 #include <array>
 
 #include "actors/recent_events.hpp"
+#include "codec/feature.hpp"
 #include "http/access/access_routes.hpp"
 #include "http/access/access_services.hpp"
 #include "http/access/split_token.hpp"
@@ -91,21 +92,27 @@ std::optional<response> check_worker_permission(const view_ptr& view, std::strin
   return std::nullopt;
 }
 
-std::optional<response> check_actor_action(std::string_view resource, std::string_view action) {
-  const bool is_of_actors = resource.starts_with(auth::actor_resource_prefix);
-  if (auth::is_narrow_action(action) == is_of_actors || auth::is_broad_action(action)) {
-    return std::nullopt;
+std::optional<response> check_action(std::string_view resource, std::string_view action) {
+  if (auth::is_broad_action(action)) return std::nullopt;
+  if (resource.starts_with(auth::actor_resource_prefix)) {
+    if (auth::is_narrow_action(action)) return std::nullopt;
+    return caused_by(400, "action: is not " + std::string(auth::actor_actions_text));
   }
-  return caused_by(400, is_of_actors ? "action: is not " + std::string(auth::actor_actions_text)
-                                     : "action: is only for a resource @actor:APP:TYPE/KEY");
+  if (auth::is_narrow_action(action)) {
+    return caused_by(400, "action: is only for a resource @actor:APP:TYPE/KEY");
+  }
+  if (auth::is_group_action(action) && !resource.starts_with(auth::group_resource_prefix)) {
+    return caused_by(400, "action: is only for a resource @group:KIND:KEY");
+  }
+  return std::nullopt;
 }
 
-/// Below level 4, the group rejects a narrow action in the words of earlier releases.
+/// Below the level of an action, the group rejects it in the words of earlier releases.
+template <codec::feature Needed>
 response narrow_write_failed(const error& e) {
   if (e.message.find(auth::invalid_action_text) == std::string::npos) return write_failed(e);
-  return caused_by(400,
-                   "action: needs feature level 4. Upgrade every node, then run troupectl "
-                   "finish-upgrade");
+  return caused_by(400, "action: needs feature level " + std::to_string(static_cast<int>(Needed)) +
+                            ". Upgrade every node, then run troupectl finish-upgrade");
 }
 
 std::string random_password() {
@@ -251,11 +258,16 @@ void account_api::propose(const exchange_ptr& call, const auth::command& c, resp
     call->respond(done);
   };
   const auto* const granted = std::get_if<auth::permission_command>(&c);
-  const bool is_narrow = granted != nullptr && auth::is_narrow_action(granted->permission.action);
+  const auto action = granted != nullptr ? granted->permission.action : std::string_view();
+  response (*failed)(const error&) = write_failed;
+  if (auth::is_narrow_action(action)) {
+    failed = narrow_write_failed<codec::feature::narrow_permissions>;
+  } else if (auth::is_group_action(action)) {
+    failed = narrow_write_failed<codec::feature::group_permissions>;
+  }
   view_->group(std::string(group_name))
-      .propose(
-          raft::bytes(auth::encode(c)), with_trace(call),
-          on_strand(call, std::move(accepted), is_narrow ? narrow_write_failed : write_failed));
+      .propose(raft::bytes(auth::encode(c)), with_trace(call),
+               on_strand(call, std::move(accepted), failed));
 }
 
 void account_api::propose_user(const exchange_ptr& call, std::string_view verb,
@@ -448,7 +460,7 @@ void account_api::add_permission(const exchange_ptr& call, const naming_paramete
   if (!resource_pattern::parse(resource)) {
     return call->respond(caused_by(400, "resource: must be namespace:group:name, as in dev:*:*"));
   }
-  if (auto bad = check_actor_action(resource, action)) return call->respond(*bad);
+  if (auto bad = check_action(resource, action)) return call->respond(*bad);
   propose(call, auth::permission_command{auth::verb_permission_add, {role, resource, action}},
           rest_result_ok("add permission ok!"));
 }
@@ -457,7 +469,7 @@ void account_api::remove_permission(const exchange_ptr& call, const naming_param
   const auto role = p.text("role");
   const auto resource = p.text("resource");
   const auto action = p.text("action");
-  if (auto bad = check_actor_action(resource, action)) return call->respond(*bad);
+  if (auto bad = check_action(resource, action)) return call->respond(*bad);
   propose(call, auth::permission_command{auth::verb_permission_remove, {role, resource, action}},
           rest_result_ok("delete permission ok!"));
 }

@@ -26,12 +26,19 @@ constexpr std::array<std::string_view, 2> kinds{":naming/", ":config/"};
 }  // namespace
 
 resource resource_of_groups(std::string_view name) {
+  name = codec::split_exact_name(name).name;
   const auto kind = codec::is_valid_kind(name) ? name : codec::kind_named_by(name);
   if (kind.empty()) return {.namespace_id = {}, .group = {}, .name = {}, .is_group = true};
   return {.namespace_id = std::string(group_namespace),
           .group = std::string(kind),
           .name = kind == name ? "*" : std::string(name.substr(kind.size() + 1)),
           .is_group = true};
+}
+
+resource resource_to_use(std::string_view group, bool is_command) {
+  auto used = resource_of_groups(codec::is_valid_kind(group) ? "" : group);
+  used.action = is_command ? auth::action_command : auth::action_query;
+  return used;
 }
 
 bool action_permits(std::string_view granted, const resource& what, access_mode how) {
@@ -108,6 +115,23 @@ bool account_table::permits(std::string_view user, const resource& what, access_
   return has_permission(user, [&](std::string_view action, const resource_pattern& pattern) {
     return action_permits(action, what, how) && pattern.covers(what);
   });
+}
+
+bool account_table::permits(std::string_view user, std::string_view written,
+                            std::string_view action) const {
+  if (action == "rw") return permits(user, written, "r") && permits(user, written, "w");
+  const auto parts = resource_pattern::parse(written);
+  if (!parts) return false;
+  resource what{parts->namespace_id, parts->group, parts->name,
+                parts->namespace_id == actor_namespace, parts->namespace_id == worker_namespace};
+  if (written.starts_with(auth::group_resource_prefix)) {
+    what = resource_of_groups(written.substr(auth::group_resource_prefix.size()));
+  }
+  if (auth::is_broad_action(action)) {
+    return permits(user, what, action == "r" ? access_mode::read : access_mode::write);
+  }
+  what.action = action;
+  return permits(user, what, access_mode::narrow);
 }
 
 bool account_table::may_issue_in(std::string_view user, std::string_view app) const {

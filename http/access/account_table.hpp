@@ -24,7 +24,7 @@ struct resource {
   std::string name;       ///< with its kind: "naming/orders", "config/app.yaml"
   bool is_actor = false;  ///< then `group` is the app, and `name` is "type/key"
   bool is_worker = false;  ///< then `group` is the app
-  std::string action{};    ///< for actors: the narrow action that also permits the request
+  std::string action{};    ///< the narrow action that also permits the request
   bool is_group = false;   ///< then `group` is the kind, and `name` the key
 };
 
@@ -32,12 +32,15 @@ struct resource {
 inline constexpr std::string_view actor_namespace = "@actor";
 /// Starts the permission of an app's workers, "@worker:APP". No wildcard matches it.
 inline constexpr std::string_view worker_namespace = "@worker";
-/// Starts the permission to create and remove (w) or list (r) groups, "@group:KIND:KEY". No
-/// wildcard matches it.
+/// Starts the permission to create and remove (w), list (r) or use (command, query) groups,
+/// "@group:KIND:KEY". No wildcard matches it.
 inline constexpr std::string_view group_namespace = "@group";
 
-/// For the group `KIND:KEY`, or for all groups of a kind. A malformed name matches no permission.
+/// For the group `KIND:KEY`, also by its exact name, or for all groups of a kind. A malformed name
+/// matches no permission.
 resource resource_of_groups(std::string_view name);
+/// For a command or a query, which only access_mode::narrow may ask for.
+resource resource_to_use(std::string_view group, bool is_command);
 
 enum class access_mode : std::uint8_t {
   read,
@@ -75,6 +78,9 @@ class account_table final : public processors::auth::account_observer {
   [[nodiscard]] bool has_administrator() const;
   /// Whether one of the user's roles may do it; an administrator may do everything.
   [[nodiscard]] bool permits(std::string_view user, const resource& what, access_mode how) const;
+  /// The same for a resource and an action as a permission writes them. False if it is malformed.
+  [[nodiscard]] bool permits(std::string_view user, std::string_view written,
+                             std::string_view action) const;
   /// Whether the user may issue end users' tokens for at least some of the app's actors.
   [[nodiscard]] bool may_issue_in(std::string_view user, std::string_view app) const;
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "codec/catalog.hpp"
+#include "codec/group_name.hpp"
 #include "durable/app_definition.hpp"
 #include "durable/encoding/schema.hpp"
 #include "durable/encoding/start_signal.hpp"
@@ -35,7 +36,7 @@ error check_catalog_access(const account_table& accounts, std::string_view user,
                            const codec::request& r) {
   const auto asked = codec::decode_catalog_request(r.data.view());
   if (!asked) return {error_code::invalid_argument, asked.error().what, {}};
-  const bool reads = asked->action == codec::catalog_action::list;
+  const bool reads = !codec::is_change(asked->action);
   const auto touched = resource_of_groups(asked->name);
   if (accounts.permits(user, touched, reads ? access_mode::read : access_mode::write)) return {};
   const auto shown = touched.name.empty() ? "KIND:KEY" : touched.group + ':' + touched.name;
@@ -43,6 +44,16 @@ error check_catalog_access(const account_table& accounts, std::string_view user,
           std::string("authorization failed: this needs the permission ") + (reads ? "r" : "w") +
               " on @group:" + shown,
           {}};
+}
+
+/// Nullopt unless the request is a command or a query for a name of the form KIND:KEY. Opening a
+/// session is a command.
+std::optional<resource> group_used_by(const codec::request& r) {
+  using kind = codec::request_kind;
+  const bool is_command = r.kind == kind::propose || r.kind == kind::propose_session;
+  if (!is_command && r.kind != kind::query && r.kind != kind::query_local) return std::nullopt;
+  auto used = resource_to_use(r.group, is_command);
+  return used.group.empty() ? std::nullopt : std::optional(std::move(used));
 }
 
 struct actor_use {
@@ -101,10 +112,23 @@ error check_client_request(
   if (accounts.is_administrator(user)) return {};
   if (r.group == codec::catalog_name) return check_catalog_access(accounts, user, r);
   const std::string app(groups::app_named_by(r.group));
-  const bool is_shard_count =
-      r.kind == codec::request_kind::query_local && r.group == groups::shard_count_name(app);
-  // In a kind, that name is one of its groups.
-  if (is_shard_count && !(is_kind && is_kind(app))) return {};
+  if (const auto used = group_used_by(r)) {
+    // An app's shards have such names too, and no permission for groups must reach them.
+    const bool is_permitted = accounts.permits(user, *used, access_mode::narrow);
+    if (is_kind && is_kind(used->group)) {
+      if (is_permitted) return {};
+      return {error_code::refused,
+              "authorization failed: this needs the permission " + used->action +
+                  " on @group:" + used->group + ':' + used->name,
+              {}};
+    }
+    if (is_permitted && !(schema_of && schema_of(used->group))) {
+      return {error_code::unknown_group, "this node has no kind '" + used->group + "'", {}};
+    }
+  }
+  if (r.kind == codec::request_kind::query_local && r.group == groups::shard_count_name(app)) {
+    return {};
+  }
   const auto use = actor_requested_by(r);
   if (!use) {
     return {

@@ -21,9 +21,9 @@ namespace troupe::http {
 actors::client_check check_client_account(std::shared_ptr<authenticator> who);
 
 /// An administrator may send anything. Other users may only call, query, watch and list the actors
-/// that their permissions cover, list the states only of types with indexes, and create, remove and
-/// list the groups that their permissions cover. A client whose service token has ended may do
-/// nothing. Errors: refused; unknown_group if `schema_of` returns null for the group's app.
+/// that their permissions cover, list the states only of types with indexes, and create, remove,
+/// list and use the groups that their permissions cover. A client whose service token has ended may
+/// do nothing. Errors: refused; unknown_group if the node knows no such app or kind.
 [[nodiscard]] error check_client_request(
     const account_table& accounts, const std::string& client, const codec::request& r,
     const std::function<std::shared_ptr<const durable::schema>(const std::string&)>& schema_of,

@@ -46,6 +46,7 @@ form_ptr whole_form(const exchange& call, const access_need& need) {
   // Where access does not depend on parameters, bodies have any bytes, which curl calls forms.
   const bool is_opaque =
       need.what == access_class::administrator || begins_with(call.request().path, "/actors/") ||
+      begins_with(call.request().path, "/admin/v1/groups/") ||
       begins_with(call.request().path, "/workers/") ||
       (need.what == access_class::signed_in && !begins_with(call.request().path, "/nacos"));
   if (form || !is_opaque) return form;

@@ -37,10 +37,12 @@ completion answer_as_text(const exchange_ptr& call, decltype(text_form::show_que
   return on_strand(
       call,
       [call, show = std::move(show)](const troupe::response& r) {
-        call->respond({200,
+        response shown{200,
                        text_of_answer(r.data.view(), show),
                        "text/plain; charset=utf-8",
-                       {{"X-Content-Type-Options", "nosniff"}}});
+                       {{"X-Content-Type-Options", "nosniff"}}};
+        if (!r.index.is_none()) shown.headers.emplace_back("Troupe-Index", to_string(r.index));
+        call->respond(std::move(shown));
       },
       [](const error& why) { return answer_of(why); });
 }
@@ -59,8 +61,13 @@ void call_command(const exchange_ptr& call, const group& to, const text_form& fo
 void call_query(const exchange_ptr& call, const group& to, const text_form& form) {
   const auto query = read_query(call->request(), query_options{}.timeout);
   if (!query) return call->respond(query.error());
-  const auto options = read_options(*query);
+  auto options = read_options(*query);
   if (!options) return call->respond(options.error());
+  if (const auto text = query->values.find("after")) {
+    const auto index = parse_number(*text, 0, UINT64_MAX);
+    if (!index) return call->respond(invalid_argument("after: is not an index, such as 0 or 17"));
+    options->after = raft::log_index{*index};
+  }
   auto bytes = bytes_of_typed(query->values.find("text").value_or(""), form.read_query);
   if (!bytes) return call->respond(bytes.error());
   to.query(std::move(*bytes), *options, answer_as_text(call, form.show_query_answer));
@@ -72,7 +79,7 @@ void respond_without_form(const exchange_ptr& call,
                           const std::string& name) {
   const auto why = "there is no group " + name + " that accepts commands as text";
   const auto final_error = answer_of({error_code::unknown_group, why, {}});
-  const std::string kind(codec::kind_named_by(name));
+  const std::string kind(codec::kind_named_by(codec::split_exact_name(name).name));
   if (kind.empty()) return call->respond(final_error);
   respond_for_missing_group(call, directory, name, [=](const groups::group_route& route) {
     bool is_kind = false;
@@ -108,7 +115,7 @@ void add_call_routes(router& routes, const view_ptr& view, std::map<std::string,
   const auto known = std::make_shared<const decltype(forms)>(std::move(forms));
   const auto with_form = [view, known, directory](decltype(&call_query) go) {
     return [view, known, directory, go](const exchange_ptr& call, const std::string& name) {
-      const auto kind = codec::kind_named_by(name);
+      const auto kind = codec::kind_named_by(codec::split_exact_name(name).name);
       const auto found = known->find(kind.empty() ? name : std::string(kind));
       if (found != known->end()) return go(call, view->group(name), found->second);
       respond_without_form(call, directory, name);

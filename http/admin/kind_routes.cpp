@@ -20,6 +20,19 @@ std::function<void(error)> confirm_with(const exchange_ptr& call, const char* fi
   };
 }
 
+/// The ID is text, because JavaScript would round such a number.
+std::function<void(group_catalog::identified)> identify_with(const exchange_ptr& call,
+                                                             nlohmann::ordered_json body) {
+  return [call, body = std::move(body)](const group_catalog::identified& found) {
+    call->post([call, body = body, found]() mutable {
+      if (!found) return call->respond(answer_of(found.error()));
+      body["id"] = to_string(found->id);
+      body["exact_name"] = found->exact_name();
+      call->respond(json_answer(body));
+    });
+  };
+}
+
 void put_group(const exchange_ptr& call, node& running, const std::string& group) {
   const auto query = read_query(call->request(), group_route_timeout);
   if (!query) return call->respond(query.error());
@@ -27,7 +40,13 @@ void put_group(const exchange_ptr& call, node& running, const std::string& group
   if (!body.empty() && parse_json(body) != nlohmann::json::object()) {
     return call->respond(invalid_argument("body: must be empty; a new group has no data"));
   }
-  running.create_group(group, query->timeout, confirm_with(call, "created"));
+  running.find_or_create_group(group, query->timeout, identify_with(call, {{"created", true}}));
+}
+
+void get_id(const exchange_ptr& call, node& running, const std::string& group) {
+  const auto query = read_query(call->request(), query_options{}.timeout);
+  if (!query) return call->respond(query.error());
+  running.find_group(group, query->timeout, identify_with(call, nlohmann::ordered_json::object()));
 }
 
 void delete_group(const exchange_ptr& call, node& running, const std::string& group) {
@@ -65,6 +84,7 @@ void add_kind_routes(router& routes, const std::shared_ptr<node>& running) {
     });
   };
   add("PUT", "/admin/v1/groups/{group}", put_group);
+  add("GET", "/admin/v1/groups/{group}/id", get_id);
   add("DELETE", "/admin/v1/groups/{group}", delete_group);
   add("GET", "/admin/v1/kinds/{kind}/groups", list_kind);
 }

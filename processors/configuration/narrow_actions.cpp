@@ -21,10 +21,12 @@ std::optional<permission_command> decode_narrow_permission(std::string_view byte
   const auto verb = r.text("verb");
   if (verb != verb_permission_add && verb != verb_permission_remove) return std::nullopt;
   const auto read = r.finish(r.read(narrow_permission{}));
-  if (!read || !read->named.resource.starts_with(actor_resource_prefix) ||
-      !is_narrow_action(read->named.action)) {
-    return std::nullopt;
-  }
+  if (!read) return std::nullopt;
+  const auto& [role, resource, action] = read->named;
+  const bool fits = resource.starts_with(group_resource_prefix)
+                        ? is_group_action(action)
+                        : resource.starts_with(actor_resource_prefix) && is_narrow_action(action);
+  if (!fits) return std::nullopt;
   return permission_command{verb, read->named};
 }
 

@@ -1,5 +1,5 @@
-// narrow_actions: the actions that a permission for actors may have besides r, w and rw, from
-// level 4. Independent of which request needs which.
+// narrow_actions: the actions that a permission may have besides r, w and rw: for actors from
+// level 4, and for the groups of kinds from level 7. Independent of which request needs which.
 #pragma once
 
 #include <algorithm>
@@ -20,6 +20,9 @@ constexpr std::string_view action_list = "list";
 constexpr std::string_view action_states = "states";
 /// To issue tokens for end users, and so to call as any of them.
 constexpr std::string_view action_issue = "issue";
+constexpr std::string_view group_resource_prefix = "@group:";
+constexpr std::string_view action_command = "command";
+constexpr std::string_view action_query = "query";
 
 /// For messages.
 constexpr std::string_view actor_actions_text =
@@ -29,6 +32,11 @@ constexpr bool is_broad_action(std::string_view action) {
   return action == "r" || action == "w" || action == "rw";
 }
 
+constexpr bool is_group_action(std::string_view action) {
+  return action == action_command || action == action_query;
+}
+
+/// Only those for actors.
 constexpr bool is_narrow_action(std::string_view action) {
   constexpr std::size_t action_bytes_max = 128;
   if (!action.starts_with(action_call_prefix)) {
@@ -44,7 +52,7 @@ constexpr bool is_narrow_action(std::string_view action) {
          std::ranges::all_of(handler, is_name_part);
 }
 
-/// Nullopt unless it grants or revokes a narrow action. decode_command() rejects such a command, as
+/// Nullopt unless it grants or revokes such an action. decode_command() rejects such a command, as
 /// earlier releases do.
 std::optional<permission_command> decode_narrow_permission(std::string_view bytes);
 

@@ -309,13 +309,13 @@ outcome permission_revoke(session& s, const account_arguments& arguments) {
 /// Returns what is wrong with it. r, w and rw may have any case.
 std::string normalize_action(std::string& action) {
   namespace auth = processors::auth;
-  if (auth::is_narrow_action(action)) return {};
+  if (auth::is_narrow_action(action) || auth::is_group_action(action)) return {};
   for (const auto* broad : {"r", "w", "rw"}) {
     if (!http::equal_ignoring_case(action, broad)) continue;
     action = broad;
     return {};
   }
-  return action + " is not " + std::string(auth::actor_actions_text);
+  return action + " is not " + std::string(auth::actor_actions_text) + ", nor command or query";
 }
 
 void add_permission_arguments(CLI::App& app, account_arguments& arguments) {
@@ -326,7 +326,8 @@ void add_permission_arguments(CLI::App& app, account_arguments& arguments) {
                  "* is a wildcard")
       ->required();
   app.add_option("action", arguments.actions,
-                 "r, w or rw; for actors also call:HANDLER, watch, list, states or issue")
+                 "r, w or rw; for actors also call:HANDLER, watch, list, states or issue;\n"
+                 "for groups also command or query")
       ->required()
       ->transform(CLI::Validator(normalize_action, ""));
 }

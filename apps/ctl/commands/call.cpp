@@ -2,6 +2,7 @@
 #include <unistd.h>
 
 #include <iostream>
+#include <optional>
 #include <sstream>
 
 #include "apps/ctl/commands.hpp"
@@ -16,6 +17,7 @@ struct call_arguments {
   std::string group;
   std::vector<std::string> words;
   bool local = false;
+  std::optional<std::uint64_t> after;
 
   [[nodiscard]] std::string text() const {
     std::string all;
@@ -34,12 +36,18 @@ outcome list_callable(session& s) {
   return {};
 }
 
-outcome print_answer_to(session& s, http_request request) {
+outcome print_answer_to(session& s, http_request request, bool has_waited = false) {
   request.tells_patience = true;
   const auto answer = s.client.send(request);
   if (!answer) return raft::unexpected<failure>(answer.error());
+  const auto index = header_of(*answer, "Troupe-Index");
+  if (has_waited && index.empty()) {
+    return raft::unexpected<failure>(
+        {exit_refused, "the node runs a release whose queries cannot wait; upgrade it"});
+  }
   if (s.output == output_format::json) {
-    const nlohmann::json output{{"answer", answer->body}};
+    nlohmann::json output{{"answer", answer->body}};
+    if (!index.empty()) output["index"] = index;
     std::cout << output.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) << '\n';
     return {};
   }
@@ -48,6 +56,7 @@ outcome print_answer_to(session& s, http_request request) {
   for (std::string line; std::getline(lines, line);) {
     std::cout << (is_terminal ? printable(line) : line) << '\n';
   }
+  if (has_waited) std::cerr << "index " << printable(index) << '\n';
   return {};
 }
 
@@ -62,9 +71,10 @@ outcome call_group(session& s, const call_arguments& given) {
 }
 
 outcome query_group(session& s, const call_arguments& given) {
-  const auto target =
-      group_target(given.group) + "/query?text=" + http::percent_encode(given.text());
-  return print_answer_to(s, {"GET", target + (given.local ? "&consistency=local" : ""), {}, {}});
+  auto target = group_target(given.group) + "/query?text=" + http::percent_encode(given.text());
+  if (given.local) target += "&consistency=local";
+  if (given.after) target += "&after=" + std::to_string(*given.after);
+  return print_answer_to(s, {"GET", target, {}, {}}, given.after.has_value());
 }
 
 }  // namespace
@@ -80,6 +90,8 @@ void add_call_commands(CLI::App& group, command& selected) {
   query->add_option("group", asked->group, "name of the group")->required();
   query->add_option("text", asked->words, "the query");
   query->add_flag("--local", asked->local, "read the endpoint's local state, which may be stale");
+  query->add_option("--after", asked->after,
+                    "wait until the state has passed this index, and print the one that was read");
 }
 
 }  // namespace troupe::apps

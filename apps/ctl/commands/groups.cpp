@@ -131,6 +131,12 @@ outcome group_create(session& s, const group_arguments& arguments) {
   return change_kind(s, "PUT", arguments.group, "ready");
 }
 
+outcome group_id(session& s, const group_arguments& arguments) {
+  const auto answer = send_for_json(s, {"GET", group_target(arguments.group) + "/id", {}, {}});
+  if (!answer) return raft::unexpected<failure>(answer.error());
+  return report(s, *answer, cell(answer->at("exact_name")));
+}
+
 outcome group_remove(session& s, const group_arguments& arguments) {
   if (arguments.group.find(':') != std::string::npos) {
     return change_kind(s, "DELETE", arguments.group, "removed");
@@ -207,6 +213,9 @@ void add_group_commands(CLI::App& app, command& selected) {
   const auto [create, created] = add_command(
       *group, "create", "create a group of a kind, unless it exists", selected, group_create);
   create->add_option("group", created->group, "KIND:KEY, such as tenant:acme")->required();
+  const auto [id, identified] =
+      add_command(*group, "id", "print a group's exact name, KIND:KEY@ID", selected, group_id);
+  id->add_option("group", identified->group, "KIND:KEY, such as tenant:acme")->required();
   const auto [show, shown] =
       add_command(*group, "show", "show a group and its members", selected, group_show);
   show->add_option("group", shown->group, "name of the group")->required();
