@@ -1,5 +1,6 @@
 #include "actors/apply_command.hpp"
 
+#include <algorithm>
 #include <exception>
 #include <optional>
 #include <typeinfo>
@@ -8,6 +9,8 @@
 #include "actors/applying/monitored_state.hpp"
 #include "codec/feature.hpp"
 #include "codec/missing_value.hpp"
+#include "codec/time_stamp.hpp"
+#include "persistence/apply_records.hpp"
 #include "persistence/group_agreement.hpp"
 #include "persistence/sessions.hpp"
 #include "persistence/shortage.hpp"
@@ -99,9 +102,29 @@ reply decide(const command& c, persistence::state_write& write, const command_ap
   }
   const auto decided = known.begin(header, c.term);
   if (const auto* answered = std::get_if<session_answer>(&decided)) return to_reply(*answered);
-  auto r = apply_plain({c.index, c.term, sent->command, false, c.version, c.level}, write, apply);
+  auto r = apply_plain({c.index, c.term, sent->command, false, c.version, c.level, c.time}, write,
+                       apply);
   known.remember(header, to_answer(c, r));
   return r;
+}
+
+/// The time also advances with a command that is rejected.
+reply decide_stamped(const command& c, persistence::state_write& write,
+                     const command_applier& apply) {
+  const auto stamped = codec::decode_stamped(c.data);
+  if (!stamped) return reply::refused("the command's time stamp is malformed");
+  const auto before_ms = persistence::time_of(write.own());
+  if (stamped->time_ms > before_ms) persistence::put_time(write.own(), stamped->time_ms);
+  const std::chrono::milliseconds time(std::max(stamped->time_ms, before_ms));
+  return decide({.index = c.index,
+                 .term = c.term,
+                 .data = stamped->command,
+                 .in_session = stamped->kind == codec::stamped_kind::session_command,
+                 .version = c.version,
+                 .level = c.level,
+                 .time = time_point(time),
+                 .is_expiry = stamped->kind == codec::stamped_kind::expiry},
+                write, apply);
 }
 
 }  // namespace
@@ -111,7 +134,7 @@ reply apply_command(const command& c, persistence::state_write& write,
   const codec::unnamed_missing_values as_released(
       !codec::supports(c.level, codec::feature::named_missing_values));
   try {
-    return decide(c, write, apply);
+    return c.is_stamped ? decide_stamped(c, write, apply) : decide(c, write, apply);
   } catch (const incompatible_program& e) {
     write.fail({persistence::status_code::held, e.what()});
   } catch (const std::exception& e) {

@@ -55,6 +55,7 @@ struct caller_state {
   late_apply late;
   raft::log_index last_late;  ///< queries wait for this entry, because it was left for later
   bool is_leader = false;
+  bool wants_next_due = false;    ///< of the batch that is being applied
   bool is_resting = false;        ///< nothing is handed over before the next flush
   raft::log_index one_by_one_to;  ///< it shows which entry cannot be applied
   backoff hold_pause{hold_pauses};
@@ -239,7 +240,8 @@ void batch_applied(self_pointer self, apply_done& done) {
     state.hold_pause.reset();
   }
   // Before the callers hear of it: what they ask next finds a member that knows.
-  send_urgent(state.options.member, applied{done.applied, self->clock().now() - state.handed_over});
+  send_urgent(state.options.member, applied{done.applied, self->clock().now() - state.handed_over,
+                                            state.wants_next_due, done.next_due});
   auto reply_at = done.replies.begin();
   for (const auto& e : state.applying) {
     for (auto index = e->index; index <= std::min(e->last(), done.applied); index = next(index)) {
@@ -258,6 +260,7 @@ void batch_applied(self_pointer self, apply_done& done) {
 apply_batch take_batch(caller_state& state) {
   apply_batch batch;
   batch.data = state.options.data;
+  batch.wants_next_due = state.wants_next_due = state.is_leader;
   std::uint64_t bytes = 0;
   const auto first = state.queued.front()->index;
   const auto count_max = first <= state.one_by_one_to ? 1 : state.options.batch_entries_max;
@@ -293,6 +296,7 @@ apply_batch take_skipped(caller_state& state) {
 void apply_without_processor(self_pointer self) {
   auto& state = self->state;
   const auto& e = *state.applying.front();
+  state.wants_next_due = false;
   auto write = state.options.data->begin();
   apply_done done;
   done.replies.push_back(is_command(e) ? state.gate->skip(write->own(), e)

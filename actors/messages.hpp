@@ -45,6 +45,8 @@ struct fetched {
 struct applied {
   raft::log_index index;
   clock::duration took{};
+  bool has_next_due = false;  ///< the processor was asked for the next field
+  std::optional<time_point> next_due{};
 };
 
 /// The configuration that is committed now, and the address book that its entry carried.
@@ -303,6 +305,7 @@ struct apply_batch {
   std::shared_ptr<persistence::group_state> data;
   raft::log_index last;  ///< the applied index once all commands are applied
   raft::term last_term;  ///< of the entry at `last`
+  bool wants_next_due = false;  ///< this is the leader; see apply_done::next_due
 
   /// What to commit once the first `count` commands are applied.
   [[nodiscard]] persistence::applied_change change_at(std::size_t count) const {
@@ -325,6 +328,8 @@ struct apply_done {
   std::vector<reply> replies;
   /// The processor has forgotten, or will before the next batch, what it made of this one.
   bool takes_it_again = false;
+  /// Of a timed processor, if it is wanted: the earliest deadline after this batch.
+  std::optional<time_point> next_due{};
 };
 
 /// Queries that became ready together, few enough for one turn: they may share a view of `data`.

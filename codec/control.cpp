@@ -24,7 +24,7 @@ void fields(auto& f, is<halt_reply> auto& m) {
 
 void fields(auto& f, is<control> auto& m) {
   f.tuple("control", 3);
-  f("control.kind", m.kind, as::at_most{static_cast<std::uint64_t>(control_kind::compare)});
+  f("control.kind", m.kind, as::at_most{static_cast<std::uint64_t>(control_kind::reset_time)});
   f.require(m.kind >= control_kind::activate, "control.kind: must not be 0");
   const bool is_version = m.kind == control_kind::activate || m.kind == control_kind::pin;
   f("control.number", m.number, as::at_most{is_version ? UINT32_MAX : UINT64_MAX});

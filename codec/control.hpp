@@ -29,6 +29,8 @@ enum class control_kind : std::uint8_t {
   reject_queries = 8,  ///< of the actors of `handlers`
   /// Level 5. Changes nothing: each replica hashes its state as it is at this entry.
   compare = 9,
+  /// Level 7. The next command of a timed group gets cluster time, even if that is earlier.
+  reset_time = 10,
 };
 
 /// A handler of a durable actor. The texts are percent-encoded, so that no key can add a word or a

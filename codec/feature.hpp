@@ -51,6 +51,8 @@ enum class feature : std::uint8_t {
   commit_notices = 6,
   /// One log entry can hold several commands, each at an index of its own.
   bundles = 7,
+  /// A processor can get cluster time with its commands, and a call at its next deadline.
+  timed_groups = 7,
 
   // ---- the cluster ------------------------------------------------------------------------------
   /// The directory places groups on nodes, and configuration entries carry its generations.

@@ -113,11 +113,11 @@ std::vector<member_address> take_members(cursor& c) {
 
 }  // namespace
 
-void explain_unknown_wait(error& why) {
+error explain_unknown_wait(const error& why) {
   if (why.code != error_code::unknown_group || why.message.find(wait_mark) == std::string::npos) {
-    return;
+    return why;
   }
-  why = {error_code::refused, "a node runs a release whose queries cannot wait; upgrade it", {}};
+  return {error_code::refused, "a node runs a release whose queries cannot wait; upgrade it", {}};
 }
 
 void append_request(const request& r, std::string& out) {

@@ -61,7 +61,7 @@ struct member_address {
 };
 
 /// Replaces the error with which an earlier release rejects a query that has `after`.
-void explain_unknown_wait(error& why);
+error explain_unknown_wait(const error& why);
 
 /// Appended to `out`; a requests (replies) frame body is any number of these one after the other.
 void append_request(const request& r, std::string& out);

@@ -79,12 +79,12 @@ void fields(auto& f, codec::is<shard_report> auto& m) {
   f("has_schema_conflict", m.has_schema_conflict);
   f("problem", m.problem);
   f("time_ms", m.clock.time_ms);
-  f("clocks", m.clock.state, codec::as::at_most{static_cast<std::uint64_t>(clock_state::unknown)});
+  f("clocks", m.clock.state, codec::as::at_most{static_cast<std::uint64_t>(groups::clock_state::unknown)});
   f("status", m.status, as_nested_status{});
 }
 
 shard_report total_of(const std::vector<shard_report>& shards) {
-  shard_report total{.clock = {0, clock_state::agreed}};
+  shard_report total{.clock = {0, groups::clock_state::agreed}};
   for (const auto& one : shards) {
     if (total.problem.empty() || (one.has_schema_conflict && !total.has_schema_conflict)) {
       total.problem = one.problem;

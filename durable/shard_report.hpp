@@ -9,7 +9,7 @@
 
 #include "durable/effects/effect_report.hpp"
 #include "durable/protocol.hpp"
-#include "durable/shard/driving/cluster_clock.hpp"
+#include "groups/time/cluster_clock.hpp"
 #include "raft/types.hpp"
 
 namespace troupe::durable {
@@ -22,7 +22,7 @@ struct shard_report {
   bool is_stopped = false;           ///< it needs a start_command
   bool has_schema_conflict = false;  ///< `problem` then names the difference
   std::string problem{};  ///< why it cannot accept calls, apart from a stop; empty if it can
-  clock_reading clock{};
+  groups::clock_reading clock{};
   shard_status status{};
   /// One entry per effect type and node. After a survey, also those of former leaders. They travel
   /// in an effect_report, because older releases accept no further field here.

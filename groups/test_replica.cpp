@@ -1,7 +1,10 @@
+#include <algorithm>
+#include <optional>
 #include <stdexcept>
 #include <utility>
 
 #include "actors/apply_command.hpp"
+#include "actors/applying/processor_time.hpp"
 #include "persistence/memory_state.hpp"
 #include "troupe/test_replica.hpp"
 
@@ -15,11 +18,37 @@ test_replica::test_replica(processor& tested)
 test_replica::~test_replica() = default;
 
 reply test_replica::apply(std::string data, std::uint32_t version) {
-  const command entry{next(state_->applied()), raft::term(1), raft::bytes(std::move(data)), false,
-                      version};
+  version_ = version;
+  command entry{next(state_->applied()), raft::term(1), raft::bytes(std::move(data))};
+  entry.version = version;
+  if (calls_->is_timed()) entry.time = now_;
+  return commit(entry);
+}
+
+void test_replica::advance(std::chrono::milliseconds time) {
+  constexpr int expiries_max = 1'000'000;
+  const auto end = now_ + std::max(time, std::chrono::milliseconds{});
+  for (int expiries = 0; calls_->is_timed(); ++expiries) {
+    std::optional<time_point> due;
+    calls_->find_due(*state_->view(), due);
+    if (!due || *due > end) break;
+    if (expiries == expiries_max) throw std::runtime_error("expire() does not move next_due()");
+    now_ = std::max(now_, *due);
+    const auto replied = commit({.index = next(state_->applied()),
+                                 .term = raft::term(1),
+                                 .data = {},
+                                 .version = version_,
+                                 .time = now_,
+                                 .is_expiry = true});
+    if (!replied.success) throw std::runtime_error(replied.error);
+  }
+  now_ = end;
+}
+
+reply test_replica::commit(const command& entry) {
   const auto write = state_->begin();
   auto replied = actors::apply_command(entry, *write, [&](const command& c, state_batch& batch) {
-    return tested_->apply(c, batch);
+    return calls_->apply(c, batch);
   });
   if (const auto stored = write->commit({entry.index, entry.term, {}}); !stored.ok()) {
     throw std::runtime_error(stored.message());
@@ -34,6 +63,7 @@ reply test_replica::query(std::string_view request) const {
 
 void test_replica::restart(processor& fresh) {
   tested_ = &fresh;
+  calls_ = std::make_unique<actors::processor_time>(fresh);
   tested_->loaded(*state_->view());
 }
 

@@ -10,13 +10,6 @@ error add_actor_processor(node& on, std::string name, processor_maker maker) {
   return on.inside().add({std::move(name), id, std::move(maker)});
 }
 
-error add_actor_processor_kind(node& on, const std::string& kind,
-                               std::function<processor_maker(const std::string& group)> make) {
-  if (!make) return on.add(kind_definition{kind});
-  return on.add(actor_processor_kind(
-      kind, [make = std::move(make)](const group_context& made) { return make(made.name); }));
-}
-
 kind_definition actor_processor_kind(
     std::string kind, std::function<processor_maker(const group_context& group)> make) {
   kind_definition defined{std::move(kind)};
@@ -25,6 +18,13 @@ kind_definition actor_processor_kind(
     spec.make_processor = make(group);
   };
   return defined;
+}
+
+error add_actor_processor_kind(node& on, const std::string& kind,
+                               std::function<processor_maker(const std::string& group)> make) {
+  if (!make) return on.add(kind_definition{kind});
+  return on.add(actor_processor_kind(
+      kind, [make = std::move(make)](const group_context& made) { return make(made.name); }));
 }
 
 }  // namespace troupe

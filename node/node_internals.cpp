@@ -31,8 +31,8 @@
 #include "groups/processing/processor_host.hpp"
 #include "groups/replicas/content_checker.hpp"
 #include "groups/replicas/replica_watch.hpp"
-#include "groups/requests/clock_service.hpp"
 #include "groups/tables/turn_line.hpp"
+#include "groups/time/node_clock.hpp"
 #include "node/cluster_actors.hpp"
 #include "persistence/wording.hpp"
 
@@ -118,7 +118,7 @@ std::optional<start_failure> node::internals::start() {
   others = std::make_shared<groups::neighbours>(facts, links);
   groups::serve_peer_reports(*others, *this);
   groups::serve_addresses(*others, *this);
-  groups::serve_clock(*others);
+  time = std::make_shared<groups::node_clock>(facts->self, others);
   monitors = std::make_shared<actors::apply_monitors>(options.data_directory + "/faults",
                                                       actors::identity_of_this_process());
   actors::report_processor_crashes();

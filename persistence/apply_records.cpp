@@ -12,6 +12,7 @@ namespace {
 // Keys that begin with 's' belong to sessions.
 constexpr std::string_view version_record_key = "version";
 constexpr std::string_view digest_record_key = "digest";
+constexpr std::string_view time_record_key = "time";
 constexpr std::string_view skipped_record_prefix = "omitted/";
 
 /// The record's numbers, or `absent` if there is no such record.
@@ -21,7 +22,7 @@ std::array<Number, Count> numbers_at(const state_view& own, std::string_view key
   const auto record = own.get(key);
   if (!record) return absent;
   if (record->size() != Count * sizeof(Number)) {
-    codec::broken_invariant("a group's version or digest record has the wrong size");
+    codec::broken_invariant("a group's version, digest or time record has the wrong size");
   }
   std::array<Number, Count> found{};
   for (std::size_t i = 0; i < Count; ++i) {
@@ -54,6 +55,14 @@ version_record version_of(const state_view& own) {
 
 void put_version(state_batch& own, const version_record& version) {
   put_numbers(own, version_record_key, std::array{version.active, version.pinned});
+}
+
+std::uint64_t time_of(const state_view& own) {
+  return numbers_at<std::uint64_t, 1>(own, time_record_key, {}).front();
+}
+
+void put_time(state_batch& own, std::uint64_t time_ms) {
+  put_numbers(own, time_record_key, std::array{time_ms});
 }
 
 digest_record digest_of(const state_view& own) {

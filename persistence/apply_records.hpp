@@ -1,6 +1,6 @@
 // apply_records: what a group stores beside its processor's data about how commands are applied:
-// the version, the running digest and the skipped entries. They exist from level 2 on. Independent
-// of how they are decided. docs/specification/log-format.md has the bytes.
+// the version, the running digest, the skipped entries and the time. They exist from level 2 on.
+// Independent of how they are decided. docs/specification/log-format.md has the bytes.
 #pragma once
 
 #include <cstdint>
@@ -33,6 +33,10 @@ void put_version(state_batch& own, const version_record& version);
 
 digest_record digest_of(const state_view& own);
 void put_digest(state_batch& own, const digest_record& digest);
+
+/// The highest stamp so far of a timed group, in ms since 1970; otherwise 0.
+std::uint64_t time_of(const state_view& own);
+void put_time(state_batch& own, std::uint64_t time_ms);
 
 bool was_skipped(const state_view& own, raft::log_index index);
 /// Nullopt unless it was skipped. Empty if all of it was, and otherwise the actors that were set

@@ -22,11 +22,12 @@ enum class entry_type : std::uint8_t {
   level = 5,          ///< what the members may use from here on; see codec/group_level.hpp
   control = 6,        ///< changes how commands are applied; from level 2
   founding = 7,       ///< fixes the initial voters of another group; from level 2
+  timed = 8,          ///< a command or an expiry with the leader's time; from level 7
 };
 
 /// Whether entries of this type go to the processor.
 constexpr bool is_command(entry_type type) {
-  return type == entry_type::data || type == entry_type::session;
+  return type == entry_type::data || type == entry_type::session || type == entry_type::timed;
 }
 
 /// What each index of an entry counts for beside the data.
@@ -40,7 +41,7 @@ struct entry {
   /// Only for configuration entries: peers = voters, old peers = outgoing, learners, old learners
   /// = learners_next.
   std::optional<configuration> peers;
-  /// XXH3-64 over term, index, type, data and peers; 0 in an entry that a core without
+  /// XXH3-64 over term, index, type, data, and peers or count; 0 in an entry that a core without
   /// core_options::checksum_of has created.
   std::uint64_t checksum = 0;
   /// The number of indexes that it covers, from `index` on. With more than one, the entry is a

@@ -160,7 +160,7 @@ void describe_app(const std::shared_ptr<durable::hosted_app>& app,
     auto& added = out.shards[group_of(shard)] = health_of_shard(shard);
     const auto led = std::ranges::find(turns.shards, shard.shard, &durable::shard_turns::shard);
     if (led != turns.shards.end()) add_turns_to(added, *led);
-    if (shard.clock.state == durable::clock_state::disagreeing) out.do_clocks_disagree = true;
+    if (shard.clock.state == groups::clock_state::disagreeing) out.do_clocks_disagree = true;
   }
   report.update([&](health::node_report& all) {
     all.apps[name] = std::move(out);

@@ -37,6 +37,9 @@ struct processor_protocol {
   using leadership = actors::leadership;
   /// (command, state_write&, apply) returns the reply; `apply` is like processor::apply().
   static constexpr auto apply_command = &actors::apply_command;
+  /// (state&), called by a processor_maker, makes the actor like a `timed` processor. It then gets
+  /// commands with `is_expiry`, and sets apply_done::next_due if the batch `wants_next_due`.
+  static constexpr auto keep_time = &groups::keep_time;
 };
 
 /// A function (caf::actor_system&, const std::shared_ptr<processor_protocol::state>& data) that
@@ -172,6 +175,7 @@ error add_actor(node& on, std::string name, Make make) {
     maker = [make](caf::actor_system& system,
                    const std::shared_ptr<persistence::group_state>& data) {
       using behavior = typename Actor::behavior_type;
+      groups::await_actor_replica(*data);
       return hosted_actor<Actor>::spawn_in(system,
                                            [make, data](typename Actor::pointer self) -> behavior {
                                              return make(self, replica(data));
@@ -196,6 +200,7 @@ error add_actor_kind(node& on, const std::string& kind, Make make) {
       return [make, group](caf::actor_system& system,
                            const std::shared_ptr<persistence::group_state>& data) {
         using behavior = typename Actor::behavior_type;
+        groups::await_actor_replica(*data);
         return hosted_actor<Actor>::spawn_in(
             system, [make, group, data](typename Actor::pointer self) -> behavior {
               return make(self, replica(data), group);
@@ -213,6 +218,7 @@ kind_definition actor_kind(std::string kind, Make make) {
   return actor_processor_kind(std::move(kind), [make](const group_context& group) {
     return processor_maker([make, group](caf::actor_system& system, const auto& data) {
       using behavior = typename Actor::behavior_type;
+      groups::await_actor_replica(*data);
       return hosted_actor<Actor>::spawn_in(
           system, [make, group, data](typename Actor::pointer self) -> behavior {
             return make(self, replica(data), group);

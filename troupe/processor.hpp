@@ -9,6 +9,7 @@
 //   expected<T, E>             a T or an E, like std::expected; return raft::unexpected(e) to fail.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -84,6 +85,7 @@ using shared_bytes = raft::bytes;
 using persistence::state_batch;
 using persistence::state_view;
 using feature_level = codec::group_level;
+using time_point = std::chrono::sys_time<std::chrono::milliseconds>;
 
 /// A committed command. It is identical on every node.
 struct command {
@@ -94,6 +96,11 @@ struct command {
   std::uint32_t version = 1;  ///< the processor version active at this index; see node::versions()
   /// The group's feature level at this index. Troupe's own processors choose their rules by it.
   feature_level level = codec::newest_group_level;
+  /// Cluster time when the leader appended it, if its processor is `timed`; otherwise zero. It never
+  /// goes back within a group.
+  time_point time{};
+  bool is_expiry = false;   ///< it is for timed::expire(), and has no data
+  bool is_stamped = false;  ///< `data` starts with the time; false in processor::apply()
 };
 
 /// The result of apply() or query(). Create it with ok() or refused().
@@ -209,6 +216,25 @@ struct loads_aside {};
 /// An additional base class for a processor that always returns quickly. It then runs on the I/O
 /// threads, which saves two thread switches per batch. If it sleeps or hangs, the node stalls.
 struct never_blocks {};
+
+/// An additional base class for a processor that needs the time, as for leases. Each command then
+/// has command::time, which one wrong clock among three cannot move. Keep the deadlines in the
+/// state. A query has no time, so it may see something that is due and has not expired yet.
+class timed {
+ public:
+  /// The earliest deadline in the state. Called on the leader, like a hook, after each commit.
+  [[nodiscard]] virtual std::optional<time_point> next_due(const state_view& view) const = 0;
+  /// Runs like apply(), on every node, in an entry that the leader appends at that time or later.
+  /// Handle what is due at `entry.time`, which may be nothing. If something is left, as after a
+  /// limited number of keys, the next call follows after 10 ms; after an exception, after 1 s.
+  virtual void expire(const command& entry, state_batch& batch) = 0;
+
+ protected:
+  timed() = default;
+  timed(const timed&) = default;
+  timed& operator=(const timed&) = default;
+  ~timed() = default;
+};
 
 /// Pass this to server::add() to let administrators call a group from troupectl, the console and
 /// HTTP. An empty function passes the bytes through unchanged, which suits a text protocol. The

@@ -2,6 +2,7 @@
 // memory. Independent of nodes, disks and test frameworks.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -13,6 +14,9 @@
 
 namespace troupe {
 
+namespace actors {
+class processor_time;
+}
 namespace persistence {
 class memory_state;
 }
@@ -33,6 +37,12 @@ class test_replica {
   reply apply(std::string data, std::uint32_t version = 1);
   [[nodiscard]] reply query(std::string_view request) const;
 
+  /// For a `timed` processor. The time starts on 1 January 2030, and only advance() changes it.
+  [[nodiscard]] time_point now() const { return now_; }
+  /// Calls expire() at each deadline on the way, as a leader would. Throws std::runtime_error if
+  /// that throws, or is called a million times.
+  void advance(std::chrono::milliseconds time);
+
   /// Simulates a restart: keeps the state, continues with `fresh` and calls its loaded().
   void restart(processor& fresh);
 
@@ -41,7 +51,12 @@ class test_replica {
   [[nodiscard]] const std::map<std::string, std::string, std::less<>>& keys() const;
 
  private:
+  reply commit(const command& entry);
+
   processor* tested_;
+  std::unique_ptr<actors::processor_time> calls_;
+  time_point now_{std::chrono::sys_days{std::chrono::year{2030} / 1 / 1}};
+  std::uint32_t version_ = 1;  ///< of the last command
   std::unique_ptr<persistence::memory_state> state_;
 };
 

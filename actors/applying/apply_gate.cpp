@@ -79,6 +79,7 @@ void apply_gate::add_commands(const raft::entry& e, std::vector<command>& to) co
   raft::command_reader commands(e);
   for (auto index = e.index; index <= e.last(); index = next(index)) {
     to.push_back({index, e.term, e.data.part(commands.next()), in_session, version_, level_});
+    to.back().is_stamped = e.type == raft::entry_type::timed;
   }
 }
 

@@ -56,6 +56,9 @@ reply apply_control(persistence::state_batch& own, const raft::entry& e) {
     case codec::control_kind::set_aside:
       record_skip(own, raft::log_index{decided->number});
       break;
+    case codec::control_kind::reset_time:
+      persistence::put_time(own, 0);
+      break;
     case codec::control_kind::keep:
     case codec::control_kind::halt:
     case codec::control_kind::rebuild:

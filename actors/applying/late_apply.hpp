@@ -25,7 +25,7 @@ class late_apply {
     entries_ += index_count(committed);
     if (now >= due_ || now < read_until_ || entries_ >= entries_max) return false;
     for (const auto& e : committed) {
-      if (e->type != raft::entry_type::data) return false;
+      if (e->type != raft::entry_type::data && e->type != raft::entry_type::timed) return false;
       bytes_ += e->size_bytes();
     }
     return bytes_ < bytes_max;

@@ -6,6 +6,7 @@
 // depend on how commands are batched, and a difference stays in it until the state is replaced.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <mutex>
@@ -39,6 +40,13 @@ class monitored_state final : public persistence::group_state,
   }
 
   [[nodiscard]] apply_monitor& monitor() const { return *monitor_; }
+
+  /// Whether the processor is troupe::timed. A processor in an actor is made in that actor's first
+  /// turn, and until then it is `unknown`.
+  enum class timing : std::uint8_t { none, unknown, timed };
+  [[nodiscard]] timing time_use() const { return timing_; }
+  void set_time_use(timing use) const { timing_ = use; }
+
   /// Changes the monitor's facts, unless the replica has started again since.
   template <class Change>
   void update(const Change& change) const {
@@ -73,6 +81,7 @@ class monitored_state final : public persistence::group_state,
   const std::shared_ptr<group_state> stored_;
   const std::shared_ptr<apply_monitor> monitor_;
   const std::uint64_t start_;
+  mutable std::atomic<timing> timing_{timing::none};
   const std::uint32_t abandoned_at_start_ = monitor_->abandoned_calls();
   persistence::status reloaded_;
   std::mutex guard_;
@@ -125,5 +134,10 @@ class monitored_write final : public persistence::state_write,
   checkpoint_window checkpoints_;
   bool has_commands_ = false;
 };
+
+/// Does nothing unless `state` is monitored, as that of every replica is.
+inline void set_time_use(const persistence::group_state& state, monitored_state::timing use) {
+  if (const auto* known = dynamic_cast<const monitored_state*>(&state)) known->set_time_use(use);
+}
 
 }  // namespace troupe::actors

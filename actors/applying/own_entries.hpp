@@ -13,8 +13,7 @@ namespace troupe::actors {
 inline constexpr std::string_view address_book_key = "book";
 
 inline bool is_own_entry(const raft::entry& e) {
-  return e.type != raft::entry_type::data && e.type != raft::entry_type::session &&
-         e.type != raft::entry_type::no_op;
+  return !is_command(e.type) && e.type != raft::entry_type::no_op;
 }
 
 reply apply_own_entry(persistence::state_batch& own, const raft::entry& e);

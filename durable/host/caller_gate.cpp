@@ -5,7 +5,7 @@
 
 #include "actors/callback.hpp"
 #include "actors/deadline.hpp"
-#include "durable/host/clock_exchange.hpp"
+#include "groups/time/clock_exchange.hpp"
 #include "durable/shard/handlers/admission.hpp"
 
 namespace troupe::durable {
@@ -37,7 +37,7 @@ caller_gate::canceller caller_gate::watch(const std::string& caller,
                                           completion done) {
   if (caller.empty()) return send(std::move(done));
   std::unique_lock lock(mutex_);
-  if (!watches_.try_add(caller, read_local_time().monotonic_ms)) {
+  if (!watches_.try_add(caller, groups::read_local_time().monotonic_ms)) {
     lock.unlock();
     reject_at_gate(done, largest_share_text("watches"));
     return {};
@@ -62,7 +62,7 @@ bool caller_gate::end_watch(const watch_id& id, const result& outcome) {
   cancellers_.erase(id);
   watches_.remove(id.first);
   if (outcome || !is_shared_limit(outcome.error())) return false;
-  const auto largest = watches_.make_room_for(id.first, read_local_time().monotonic_ms);
+  const auto largest = watches_.make_room_for(id.first, groups::read_local_time().monotonic_ms);
   // The oldest, because a poll on another node keeps its place there until its time is over.
   std::vector<canceller> ended;
   auto at = cancellers_.lower_bound({largest.caller, 0});
@@ -81,7 +81,7 @@ bool caller_gate::end_watch(const watch_id& id, const result& outcome) {
 completion caller_gate::admit_call(const std::string& caller, completion done) {
   if (caller.empty()) return done;
   std::unique_lock lock(mutex_);
-  const bool is_admitted = calls_.try_add(caller, read_local_time().monotonic_ms);
+  const bool is_admitted = calls_.try_add(caller, groups::read_local_time().monotonic_ms);
   lock.unlock();
   if (!is_admitted) {
     reject_at_gate(done, largest_share_text("calls in progress"));
@@ -92,7 +92,7 @@ completion caller_gate::admit_call(const std::string& caller, completion done) {
     std::unique_lock ending(self->mutex_);
     self->calls_.remove(caller);
     if (!r && is_shared_limit(r.error())) {
-      self->calls_.make_room_for(caller, read_local_time().monotonic_ms);
+      self->calls_.make_room_for(caller, groups::read_local_time().monotonic_ms);
     }
     ending.unlock();
     done(std::move(r));

@@ -23,6 +23,7 @@ struct host_services {
   std::weak_ptr<groups::local_groups> groups;
   std::weak_ptr<groups::cluster_directory> directory;
   std::shared_ptr<actors::memory_budget> client_memory;
+  std::shared_ptr<groups::node_clock> time{};
 
   static host_services of(node& on);
 

@@ -20,7 +20,7 @@
 #include "durable/encoding/start_signal.hpp"
 #include "durable/host/app_replica.hpp"
 #include "durable/host/client_list.hpp"
-#include "durable/host/clock_exchange.hpp"
+#include "groups/time/clock_exchange.hpp"
 #include "durable/host/worker_host.hpp"
 #include "durable/shard/storage/restore_mark.hpp"
 #include "durable/turns.hpp"
@@ -161,7 +161,7 @@ class app_on_node final : public hosted_app, public std::enable_shared_from_this
   mutable std::mutex mutex_;
   std::vector<shard_slot> slots_;  ///< by shard
   app_counters own_counters_;      ///< those of former shards, and those that belong to no shard
-  std::shared_ptr<node_clock> clock_;  ///< null until the first shard starts
+  std::shared_ptr<groups::node_clock> clock_;  ///< null until the first shard starts
   bool is_stopped_ = false;
   std::atomic<bool> has_successor_ = false;
 };
@@ -257,7 +257,7 @@ std::shared_ptr<const schema> app_on_node::active_schema(std::uint32_t shard) co
   // A replica that is catching up may have an older one.
   if (stored && (!known || stored->version >= known->version)) return stored;
   // A restore or a rescue may have lowered a worker app's version since it was fetched.
-  if (stored && app_->has_workers && read_local_time().monotonic_ms >= refetch_ms_ &&
+  if (stored && app_->has_workers && groups::read_local_time().monotonic_ms >= refetch_ms_ &&
       serving(shard, groups::group_entry::service::local_reads)) {
     return stored;
   }
@@ -269,7 +269,7 @@ bool app_on_node::knows_schema(std::uint32_t shard) const {
   if (app_->has_workers) {
     // Its version can change at any time.
     const auto local = serving(shard, groups::group_entry::service::local_reads);
-    return (local && local->stored_schema()) || read_local_time().monotonic_ms < refetch_ms_;
+    return (local && local->stored_schema()) || groups::read_local_time().monotonic_ms < refetch_ms_;
   }
   if (app_->oldest_version == app_->version) return true;
   const auto fetched = slots_.at(shard).fetched.load();
@@ -281,7 +281,7 @@ void app_on_node::keep_schema(std::uint32_t shard, std::shared_ptr<const schema>
   if (!app_->has_workers) return slots_[shard].fetched.store(std::move(fetched));
   const std::lock_guard lock(mutex_);
   const auto known = newest_fetched_.load();
-  const auto now_ms = read_local_time().monotonic_ms;
+  const auto now_ms = groups::read_local_time().monotonic_ms;
   if (known && fetched->version < known->version && now_ms < refetch_ms_) return;
   newest_fetched_.store(std::move(fetched));
   refetch_ms_ = now_ms + 1'000;
@@ -399,9 +399,9 @@ void app_on_node::send_to_owner(std::uint32_t shard, const actor_address* actor,
   fetch_schema(shard, options.timeout,
                [self = shared_from_this(), actor = *actor, rest = options, done = std::move(done),
                 send = std::move(send),
-                start_ms = read_local_time().monotonic_ms](const error& why) mutable {
+                start_ms = groups::read_local_time().monotonic_ms](const error& why) mutable {
                  if (why.code != error_code::ok) return done(raft::unexpected(why));
-                 const std::chrono::milliseconds used(read_local_time().monotonic_ms - start_ms);
+                 const std::chrono::milliseconds used(groups::read_local_time().monotonic_ms - start_ms);
                  rest.timeout = std::max(rest.timeout - used, std::chrono::milliseconds{1});
                  send(self->shard_of(actor), rest, std::move(done));
                });
@@ -573,7 +573,7 @@ void app_on_node::survey(std::function<void(std::vector<shard_report>)> done) {
 
 /// Until stop(), because an attempt can outlast its shard's leadership and its replica.
 void app_on_node::watch_effects(caf::actor_system& system) {
-  clock_ = node_clock::of(node_);
+  clock_ = node_.time;
   clock_->subscribe(this, system, [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->note_late_attempts();
   });

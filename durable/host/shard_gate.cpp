@@ -9,7 +9,7 @@
 #include "cluster/directory/level_check.hpp"
 #include "codec/feature.hpp"
 #include "codec/group_name.hpp"
-#include "durable/host/clock_exchange.hpp"
+#include "groups/time/clock_exchange.hpp"
 #include "durable/host/hosted_app.hpp"
 
 namespace troupe::durable {
@@ -33,8 +33,8 @@ shard_gate::shard_gate(std::shared_ptr<const app_definition> app, std::string gr
       feature_(std::move(feature)),
       node_(std::move(node)),
       shared_(std::move(shared)),
-      node_clock_(node_clock::of(node_)),
-      clocks_(std::make_shared<voter_clocks>(node_.facts->self, node_clock_->samples())),
+      node_clock_(node_.time),
+      clocks_(std::make_shared<groups::voter_clocks>(node_.facts->self, node_clock_->samples())),
       polls_(std::make_shared<waiting_polls>(
           shared_.polls,
           [node = node_, group = group_](raft::bytes request, const auto& options, auto done) {
@@ -47,7 +47,7 @@ void shard_gate::start(caf::actor_system& system) {
     if (const auto self = weak.lock()) self->tick();
   });
   loop_->start(system, [self = shared_from_this()](actors::loop_actor::time_point now) {
-    auto pause_ms = voter_clocks::sample_interval_ms;
+    auto pause_ms = groups::voter_clocks::sample_interval_ms;
     // The driver may have lost a request or an attempt. A new one finds its work in the shard.
     if (!actors::contained("a shard's driver", [&] { pause_ms = self->take_turn(); })) {
       const std::lock_guard lock(self->work_mutex_);
@@ -115,7 +115,7 @@ std::function<void()> shard_gate::poll(const poll_query& query, const query_opti
     return {};
   }
   return polls_->add(query, static_cast<std::uint64_t>(bounded(options.timeout).count()),
-                     read_local_time().monotonic_ms, std::move(done));
+                     groups::read_local_time().monotonic_ms, std::move(done));
 }
 
 bool shard_gate::hold_query(const raft::bytes& request, const query_options& options,
@@ -175,13 +175,13 @@ error shard_gate::check_level(const codec::agreement& agreement) const {
              : groups::check_placement_level(*node_.facts, feature_);
 }
 
-clock_reading shard_gate::read_clock() {
-  const auto now = clocks_->read(read_local_time(), shard_ms_);
+groups::clock_reading shard_gate::read_clock() {
+  const auto now = clocks_->read(groups::read_local_time(), shard_ms_);
   if (now.has_jumped) {
     actors::log_warning("group {}: the clock moved forward by over an hour", group_);
   }
   const auto before = clock_state_.exchange(now.state);
-  if (now.state == clock_state::disagreeing && before != now.state) {
+  if (now.state == groups::clock_state::disagreeing && before != now.state) {
     actors::log_warning("group {}: the clocks of the connected voters disagree; synchronize them",
                         group_);
   }
@@ -245,7 +245,7 @@ void shard_gate::tick() {
 /// Returns the time until the next turn, or never_ms.
 std::uint64_t shard_gate::take_turn() {
   const auto replica = view();
-  const auto monotonic_ms = read_local_time().monotonic_ms;
+  const auto monotonic_ms = groups::read_local_time().monotonic_ms;
   const auto cluster_ms = cluster_time_ms();
   if (codec::supports(replica.agreement.level, codec::feature::shards)) {
     node_clock_->want_samples(cluster_ms == 0);
@@ -271,7 +271,7 @@ std::uint64_t shard_gate::drive(const replica_view& replica, std::uint64_t now_m
       !codec::supports(replica.agreement.level, codec::feature::shards)) {
     return never_ms;
   }
-  if (now_ms == 0) return node_clock::recheck_ms;
+  if (now_ms == 0) return groups::node_clock::recheck_ms;
   if (!work_) {
     work_.emplace(services_for_leader(), *loop_, *shared_.effects, replica.agreement.lineage);
     work_driver_ = replica.drivers;
@@ -283,7 +283,7 @@ std::uint64_t shard_gate::drive(const replica_view& replica, std::uint64_t now_m
   // A new active version sends no notice. Only the first schema is urgent.
   due_ms_ = may_upgrade ? 0 : wake_ms;
   const bool is_new = may_upgrade && replica.status->schema_version == 0;
-  return std::min(wake_ms - std::min(wake_ms, now_ms), is_new ? node_clock::recheck_ms : never_ms);
+  return std::min(wake_ms - std::min(wake_ms, now_ms), is_new ? groups::node_clock::recheck_ms : never_ms);
 }
 
 leader_services shard_gate::services_for_leader() {

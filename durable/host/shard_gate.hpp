@@ -14,8 +14,8 @@
 #include "durable/host/effect_pool.hpp"
 #include "durable/host/host_services.hpp"
 #include "durable/host/leader_work.hpp"
-#include "durable/host/node_clock.hpp"
-#include "durable/host/voter_clocks.hpp"
+#include "groups/time/node_clock.hpp"
+#include "groups/time/voter_clocks.hpp"
 #include "durable/host/waiting_polls.hpp"
 #include "groups/request_gate.hpp"
 
@@ -83,7 +83,7 @@ class shard_gate : public groups::request_gate, public std::enable_shared_from_t
   [[nodiscard]] std::atomic<int>& led_shards() const { return *shared_.led_shards; }
   [[nodiscard]] replica_view view() const;
   [[nodiscard]] raft::node_id self() const { return node_.facts->self; }
-  clock_reading read_clock();
+  groups::clock_reading read_clock();
   /// 0 if it is unknown.
   [[nodiscard]] std::uint64_t cluster_time_ms() { return read_clock().time_ms; }
   [[nodiscard]] std::shared_ptr<actors::apply_monitor> monitor() const;
@@ -112,16 +112,16 @@ class shard_gate : public groups::request_gate, public std::enable_shared_from_t
   const std::string feature_;
   const host_services node_;
   const shared_capacity shared_;
-  const std::shared_ptr<node_clock> node_clock_;
+  const std::shared_ptr<groups::node_clock> node_clock_;
   /// Shared, because polls that outlive this object wake it.
   const std::shared_ptr<actors::loop_actor> loop_ =
       std::make_shared<actors::loop_actor>("app_driver", actors::loop_actor::runs::on_io_threads);
-  const std::shared_ptr<voter_clocks> clocks_;
+  const std::shared_ptr<groups::voter_clocks> clocks_;
   const std::shared_ptr<waiting_polls> polls_;
 
   mutable std::mutex mutex_;
   replica_view view_;
-  std::atomic<clock_state> clock_state_{clock_state::unknown};
+  std::atomic<groups::clock_state> clock_state_{groups::clock_state::unknown};
   std::atomic<std::uint64_t> shard_ms_{0};       ///< shard_status::now_ms of the view
   std::atomic<std::uint64_t> due_ms_{never_ms};  ///< cluster time at which the driver needs a turn
 

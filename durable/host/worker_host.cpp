@@ -9,7 +9,7 @@
 #include "actors/logging.hpp"
 #include "codec/feature.hpp"
 #include "codec/group_name.hpp"
-#include "durable/host/clock_exchange.hpp"
+#include "groups/time/clock_exchange.hpp"
 #include "durable/protocol_fields.hpp"
 
 namespace troupe::durable {
@@ -261,7 +261,7 @@ void worker_host::check(std::uint32_t version, actor_query sent,
                         std::chrono::steady_clock::time_point deadline,
                         std::function<void(error)> done) {
   turn read{.basis = {.actor = std::move(sent.actor), .items = 1, .version = version},
-            .now_ms = read_local_time().wall_ms};
+            .now_ms = groups::read_local_time().wall_ms};
   read.items.push_back({.kind = item_kind::check,
                         .name = std::move(sent.name),
                         .payload = std::move(sent.message),

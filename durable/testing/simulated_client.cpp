@@ -13,15 +13,15 @@ namespace {
 /// Owned by the cluster's events and nodes, so it does not outlive the cluster.
 class client_request : public std::enable_shared_from_this<client_request> {
  public:
-  /// A command has no `level`.
+  /// A command has no `query`.
   client_request(simulated_cluster& cluster, int from, std::uint32_t shard, raft::bytes data,
-                 std::optional<consistency> level, std::optional<raft::term> expected_term,
+                 std::optional<query_options> query, std::optional<raft::term> expected_term,
                  completion done)
       : cluster_(cluster),
         from_(from),
         shard_(shard),
         data_(std::move(data)),
-        level_(level),
+        query_(query),
         expected_term_(expected_term),
         done_(std::move(done)) {}
 
@@ -49,7 +49,7 @@ class client_request : public std::enable_shared_from_this<client_request> {
     std::vector<int> candidates;
     for (const auto& [id, member] : cluster_.members(shard_)) {
       if (from_ != 0 && !cluster_.is_connected(from_, id)) continue;
-      if (level_ ? member.is_running() : !member.led_term().is_none()) candidates.push_back(id);
+      if (query_ ? member.is_running() : !member.led_term().is_none()) candidates.push_back(id);
     }
     if (candidates.empty()) return retry();
     const int id = candidates[cluster_.events().random(choices()) % candidates.size()];
@@ -63,8 +63,8 @@ class client_request : public std::enable_shared_from_this<client_request> {
       self->later(self->cluster_.latency(id, self->from_),
                   [r = std::move(r)](client_request& same) { same.receive(r); });
     };
-    if (level_) {
-      member.query(data_, *level_, std::move(respond));
+    if (query_) {
+      member.query(data_, *query_, std::move(respond));
     } else {
       member.propose(data_, expected_term_, std::move(respond));
     }
@@ -74,7 +74,7 @@ class client_request : public std::enable_shared_from_this<client_request> {
     is_in_flight_ = false;
     if (!r && is_retriable(r.error().code) && !is_full(r.error().code)) return retry();
     if (!cluster_.loses_response()) return end(r);
-    if (level_) return retry();
+    if (query_) return retry();
     end(error_code::outcome_unknown, "the connection broke");
   }
 
@@ -84,7 +84,7 @@ class client_request : public std::enable_shared_from_this<client_request> {
 
   void time_out() {
     if (!is_in_flight_) return end(error_code::no_leader, "the group has no leader");
-    end(level_ ? error_code::read_timed_out : error_code::outcome_unknown, "the request timed out");
+    end(query_ ? error_code::read_timed_out : error_code::outcome_unknown, "the request timed out");
   }
 
   void end(error_code code, const char* why) { end(raft::unexpected(error{code, why, {}})); }
@@ -97,7 +97,7 @@ class client_request : public std::enable_shared_from_this<client_request> {
   int from_;
   std::uint32_t shard_;
   raft::bytes data_;
-  std::optional<consistency> level_;
+  std::optional<query_options> query_;
   std::optional<raft::term> expected_term_;
   completion done_;  ///< empty once it was called
   bool is_in_flight_ = false;
@@ -131,7 +131,7 @@ void simulated_client::query(const std::string& group, raft::bytes request,
   if (!cluster) return done(simulation_ended());
   const auto shard = cluster->find_shard(group);
   if (!shard) return done(no_such_group(group));
-  std::make_shared<client_request>(*cluster, node_, *shard, std::move(request), options.consistency,
+  std::make_shared<client_request>(*cluster, node_, *shard, std::move(request), options,
                                    std::nullopt, std::move(done))
       ->start(options.timeout);
 }

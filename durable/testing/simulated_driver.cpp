@@ -58,7 +58,7 @@ void simulated_driver::submit(driver_request request) {
   // The delay also keeps a driver that is always busy from stopping virtual time.
   later(std::chrono::milliseconds{1}, [bytes, done, to, is_query = request.is_query](auto& d) {
     if (is_query) {
-      d.member_.query(bytes, consistency::local, done);
+      d.member_.query(bytes, {.consistency = consistency::local}, done);
     } else if (to != d.member_.shard()) {
       d.cluster_.group(to, d.member_.id())
           .propose(bytes, {.timeout = std::chrono::seconds{3}, .expected_term = {}}, done);

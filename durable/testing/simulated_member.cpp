@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "codec/time_stamp.hpp"
 #include "durable/testing/simulated_cluster.hpp"
 
 namespace troupe::durable {
@@ -85,8 +86,14 @@ void simulated_member::propose(const raft::bytes& data, std::optional<raft::term
   if (!advance()) return done(failed_with(error_code::unreachable, "the node is down"));
   std::string stamped(data.view());
   if (program().app) set_stamp(stamped, {cluster_time_ms(), cluster_.origin()});
+  if (replica_->is_timed()) {
+    const auto time_ms = cluster_time_ms();
+    if (time_ms == 0) return done(failed_with(error_code::no_leader, "the time is not known yet"));
+    stamped = codec::encode_stamped({codec::stamped_kind::command, time_ms, data}).view();
+  }
   const auto entry = versioned_command(cluster_.active_version(), stamped);
-  if (const auto placed = core_->propose({&entry, 1}, expected_term)) {
+  const auto type = replica_->is_timed() ? raft::entry_type::timed : raft::entry_type::data;
+  if (const auto placed = core_->propose({&entry, 1}, expected_term, type)) {
     proposals_.emplace(placed->first, proposal{placed->term, std::move(done)});
   } else {
     done(failed_with(placed.error()));
@@ -94,13 +101,14 @@ void simulated_member::propose(const raft::bytes& data, std::optional<raft::term
   wake_after({});  // requests of the same millisecond share a batch
 }
 
-void simulated_member::query(raft::bytes request, consistency level, completion done) {
+void simulated_member::query(raft::bytes request, const query_options& options, completion done) {
   if (!advance()) return done(failed_with(error_code::unreachable, "the node is down"));
-  if (level == consistency::local) {
-    replica_->serve(std::move(request), std::move(done));
+  if (options.consistency == consistency::local) {
+    confirm({}, {std::move(request), std::move(done), options.after});
+    serve_reads();
   } else if (const auto asked = core_->read(raft::read_id(++last_read_id_))) {
     unconfirmed_reads_.emplace(raft::read_id(last_read_id_),
-                               read{std::move(request), std::move(done)});
+                               read{std::move(request), std::move(done), options.after});
   } else {
     done(failed_with(asked.error()));
   }
@@ -172,7 +180,7 @@ void simulated_member::handle(raft::output out) {
   }
   for (const auto& ready : out.reads) {
     if (auto found = unconfirmed_reads_.extract(ready.id)) {
-      confirmed_reads_.emplace(ready.index, std::move(found.mapped()));
+      confirm(ready.index, std::move(found.mapped()));
     }
   }
   for (const auto& id : out.reads_failed) {
@@ -216,15 +224,43 @@ void simulated_member::fail_proposals(const char* why) {
   }
 }
 
+void simulated_member::confirm(raft::log_index index, read confirmed) {
+  if (const auto after = confirmed.after) index = std::max({index, *after, next(*after)});
+  confirmed_reads_.emplace(index, std::move(confirmed));
+}
+
 void simulated_member::serve_reads() {
   while (!confirmed_reads_.empty() &&
          confirmed_reads_.begin()->first <= replica_->applied().index) {
     auto ready = std::move(confirmed_reads_.extract(confirmed_reads_.begin()).mapped());
+    if (ready.after) {
+      ready.done = [index = replica_->applied().index, done = std::move(ready.done)](result r) {
+        if (r) r->index = index;
+        done(std::move(r));
+      };
+    }
     replica_->serve(std::move(ready.request), std::move(ready.done));
   }
 }
 
+simulated_member::duration simulated_member::step_time() {
+  const auto now_ms = cluster_time_ms();
+  if (!is_ready_leader()) expiry_ = {};
+  if (!is_ready_leader() || now_ms == 0 || replica_->applied().index < expiry_) {
+    return clock_interval;
+  }
+  const auto left = replica_->next_due().value_or(time_point::max()) - time_point(duration(now_ms));
+  if (left > duration{}) return std::min<duration>(left, clock_interval);
+  const auto expiry = codec::encode_stamped({codec::stamped_kind::expiry, now_ms});
+  const auto entry = versioned_command(cluster_.active_version(), expiry.view());
+  const auto placed = core_->propose({&entry, 1}, std::nullopt, raft::entry_type::timed);
+  if (!placed) return clock_interval;
+  expiry_ = placed->last;
+  return {};
+}
+
 simulated_member::duration simulated_member::step_driver() {
+  if (replica_->is_timed()) return step_time();
   if (!program().app) return clock_interval;
   const auto until_reading = clock_read_at_ + clock_interval - cluster_.events().now();
   if (!driver_ && until_reading > duration{}) return until_reading;
@@ -237,7 +273,7 @@ simulated_member::duration simulated_member::step_driver() {
 std::uint64_t simulated_member::cluster_time_ms() {
   clock_read_at_ = cluster_.events().now();
   const auto& voters = cluster_.members(shard_);
-  clock_inputs inputs{
+  groups::clock_inputs inputs{
       .voters = voters.size(),
       .monotonic_ms = static_cast<std::uint64_t>(cluster_.events().elapsed().count()),
       .shard_ms = replica_->status().now_ms};
@@ -250,7 +286,7 @@ std::uint64_t simulated_member::cluster_time_ms() {
     }
   }
   const auto time_ms = clock_.read(inputs).time_ms;
-  if (time_ms != 0 && voters.size() >= clock_voters_min) {
+  if (time_ms != 0 && voters.size() >= groups::clock_voters_min) {
     cluster_.node(id_).known_offset_ms = time_ms - inputs.monotonic_ms;
   }
   return time_ms;

@@ -10,7 +10,7 @@
 #include <memory>
 #include <optional>
 
-#include "durable/shard/driving/cluster_clock.hpp"
+#include "groups/time/cluster_clock.hpp"
 #include "durable/testing/simulated_disk.hpp"
 #include "durable/testing/simulated_driver.hpp"
 #include "durable/testing/simulated_replica.hpp"
@@ -44,7 +44,8 @@ class simulated_member {
 
   // Inputs. A node that is down ignores them, or fails the request with unreachable.
   void propose(const raft::bytes& data, std::optional<raft::term> expected_term, completion done);
-  void query(raft::bytes request, consistency level, completion done);
+  /// The caller watches the timeout.
+  void query(raft::bytes request, const query_options& options, completion done);
   void receive(raft::message m, checkpoint_ptr snapshot);
   void snapshot_sent(raft::node_id to, bool has_arrived);
   void link_changed(int peer);
@@ -59,6 +60,7 @@ class simulated_member {
   struct read {
     raft::bytes request;
     completion done;
+    std::optional<raft::log_index> after{};
   };
 
   [[nodiscard]] const simulated_program& program() const;
@@ -67,7 +69,10 @@ class simulated_member {
   void handle(raft::output out);
   void apply(const raft::entries& committed);
   void fail_proposals(const char* why);
+  void confirm(raft::log_index index, read confirmed);
   void serve_reads();
+  /// Like step_driver(), for a timed processor.
+  duration step_time();
   /// Returns how long the node may sleep.
   duration step_driver();
   std::uint64_t cluster_time_ms();
@@ -83,8 +88,9 @@ class simulated_member {
   std::optional<raft::core> core_;
   std::shared_ptr<simulated_replica> replica_;
   std::shared_ptr<simulated_driver> driver_;
-  cluster_clock clock_;
+  groups::cluster_clock clock_;
   checkpoint_ptr received_;  ///< the state of the snapshot message that is being handled
+  raft::log_index expiry_;   ///< the last that this leader has appended
   duration ticked_{};
   duration wake_at_ = duration::max();
   duration clock_read_at_{};

@@ -5,6 +5,7 @@
 
 #include "actors/apply_command.hpp"
 #include "durable/testing/simulated_cluster.hpp"
+#include "persistence/apply_records.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -12,8 +13,11 @@ namespace {
 command command_in(const raft::entry& e) {
   std::uint32_t version = 0;
   std::memcpy(&version, e.data.view().data(), sizeof version);
-  return {e.index, e.term, raft::bytes(std::string(e.data.view().substr(sizeof version))), false,
-          version};
+  return {.index = e.index,
+          .term = e.term,
+          .data = raft::bytes(std::string(e.data.view().substr(sizeof version))),
+          .version = version,
+          .is_stamped = e.type == raft::entry_type::timed};
 }
 
 result to_result(reply replied, raft::log_index index = {}, raft::term term = {}) {
@@ -57,6 +61,7 @@ void simulated_replica::load(const checkpoint& from) {
   if (!from.point.index.is_none()) {
     const auto write = state_->begin();
     for (const auto& [key, value] : from.keys) write->put(key, value);
+    if (from.time_ms != 0) persistence::put_time(write->own(), from.time_ms);
     const auto stored = write->commit({from.point.index, from.point.term, {}});
     if (!stored.ok()) cluster_.fail(stored.message());
   }
@@ -65,7 +70,19 @@ void simulated_replica::load(const checkpoint& from) {
 }
 
 checkpoint_ptr simulated_replica::save() const {
-  return std::make_shared<const checkpoint>(checkpoint{applied_, version_, state_->keys()});
+  const auto time_ms = persistence::time_of(*state_->own_view());
+  return std::make_shared<const checkpoint>(
+      checkpoint{applied_, version_, state_->keys(), time_ms});
+}
+
+std::optional<time_point> simulated_replica::next_due() const {
+  std::optional<time_point> due;
+  try {
+    calls_.find_due(*state_->view(), due);
+  } catch (const std::exception& e) {
+    cluster_.fail(std::string("next_due() threw an exception: ") + e.what());
+  }
+  return due;
 }
 
 std::vector<result> simulated_replica::apply(const raft::entries& committed) {
@@ -83,7 +100,7 @@ void simulated_replica::apply_batch(std::span<const raft::entry_ptr> committed,
   std::optional<committed_entry> observed;
   const auto write = state_->begin();
   for (const auto& e : committed) {
-    if (e->type != raft::entry_type::data) {
+    if (!is_command(e->type)) {
       results.emplace_back(response{});
       continue;
     }
@@ -94,7 +111,7 @@ void simulated_replica::apply_batch(std::span<const raft::entry_ptr> committed,
     written_rows rows;
     recording_batch recorded(*write, is_observed ? &rows : nullptr);
     auto replied = actors::apply_command(entry, *write, [&](const command& c, state_batch&) {
-      return processor_->apply(c, recorded);
+      return calls_.apply(c, recorded);
     });
     if (const auto held = write->read_status(); !held.ok()) {
       cluster_.fail("node " + std::to_string(node_) + " cannot apply " + held.message());

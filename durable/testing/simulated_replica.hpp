@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "actors/applying/processor_time.hpp"
 #include "durable/shard/shard.hpp"
 #include "durable/testing/simulated_disk.hpp"
 #include "troupe/group.hpp"
@@ -50,6 +51,9 @@ class simulated_replica : public std::enable_shared_from_this<simulated_replica>
   void set_role(const raft::soft_state& role, bool is_ready);
 
   [[nodiscard]] const raft::snapshot_point& applied() const { return applied_; }
+  [[nodiscard]] bool is_timed() const { return calls_.is_timed(); }
+  /// Only if is_timed().
+  [[nodiscard]] std::optional<time_point> next_due() const;
   [[nodiscard]] std::size_t rows() const { return state_->keys().size(); }
   /// Of an app, as of the last commit.
   [[nodiscard]] const shard_status& status() const { return summary_.status; }
@@ -78,6 +82,7 @@ class simulated_replica : public std::enable_shared_from_this<simulated_replica>
   std::uint32_t program_version_;
   commit_summary summary_;
   std::shared_ptr<processor> processor_;
+  actors::processor_time calls_{*processor_};
   std::unique_ptr<persistence::memory_state> state_;
   raft::snapshot_point applied_;
   std::uint32_t version_ = 1;

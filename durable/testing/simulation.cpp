@@ -222,7 +222,8 @@ simulation::backup_ptr simulation::try_backup() {
     saved->shards.push_back(source.save());
     if (!has_channels) return saved;
     source.query(
-        raft::bytes(durable::encode(durable::channels_query{})), consistency::local,
+        raft::bytes(durable::encode(durable::channels_query{})),
+        {.consistency = consistency::local},
         [&](const result& read) {
           channels.push_back(
               durable::decode_reply<durable::channels_reply>(read.value().data.view()).value());

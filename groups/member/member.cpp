@@ -95,7 +95,9 @@ void member::start_actors(std::shared_ptr<persistence::group_state> data) {
 
   replica_.monitor =
       entry ? entry->monitor() : std::make_shared<actors::apply_monitor>(spec.name, spec.id);
-  data = actors::monitored_state::open(std::move(data), replica_.monitor, node.monitors);
+  const auto monitored = actors::monitored_state::open(data, replica_.monitor, node.monitors);
+  time_.started(monitored);
+  data = monitored;
   {
     const actors::spawns_as kind(actors::actor_kind::user_processor);
     processor_ = spec.make_processor(system, data);
@@ -129,6 +131,7 @@ void member::install(const raft::install_snapshot& snapshot) {
   replica_.core.reset();
   if (replica_.entry) replica_.entry->set_serves(group_entry::service::none);
   turn_.forget();
+  time_.forget();
   close_batch();
   postpone_collected();
   postpone(reads_.take_all());
@@ -209,6 +212,7 @@ void member::applied(const actors::applied& batch, clock::time_point now) {
                          ? std::min(batch.index, monitor.facts().applied)
                          : batch.index;
   snapshots_.applied(now);
+  time_.applied(batch);
 }
 
 void member::notice_link_events(clock::time_point now) {
@@ -303,6 +307,7 @@ void member::flush(clock::time_point now) {
   if (!membership_.is_member()) reject_collected(membership_.rejection());
   if (start_.holds_requests()) postpone_collected();
   if (const auto outage = control_.update(now)) divert_collected(*outage);
+  time_.update();
   if (!waits) propose_collected(now);
   if (!queries_.empty()) postpone(reads_.start(core(), std::exchange(queries_, {})));
 
@@ -413,8 +418,15 @@ void member::propose_together(std::vector<propose_request> batch, clock::time_po
   for (auto& r : pass_gate(replica_, batch, commands)) decline(std::move(r), raft::refusal{});
   if (batch.empty()) return;
 
-  const auto at = core().propose(commands, batch.front().expected_term,
-                                 in_session ? raft::entry_type::session : raft::entry_type::data);
+  auto type = in_session ? raft::entry_type::session : raft::entry_type::data;
+  if (const auto why = time_.stamp(commands, type); why.code != error_code::ok) {
+    for (auto& r : batch) {
+      is_retriable(why.code) ? decline(std::move(r), raft::refusal{}) : r.done->fail(why);
+    }
+    return;
+  }
+
+  const auto at = core().propose(commands, batch.front().expected_term, type);
   if (at) return accept(batch, *at, now);
   const auto code = at.error().code;
   const bool is_too_much =
@@ -567,6 +579,7 @@ void member::role_changed(const raft::soft_state& soft, clock::time_point now) {
     snapshots_.stop_sending();
     proposal_times_.forget();
     turn_.forget();
+    time_.forget();
   }
   if (!soft.leader.is_none()) leader_found(soft.leader);
   postpone(lag_.clear());  // after a rescue, the group may never reach those indexes

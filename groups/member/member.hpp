@@ -15,6 +15,7 @@
 #include "actors/election_timer.hpp"
 #include "groups/member/candidacy.hpp"
 #include "groups/member/cluster_agreement.hpp"
+#include "groups/member/group_time.hpp"
 #include "groups/member/group_turn.hpp"
 #include "groups/member/membership_changes.hpp"
 #include "groups/member/membership_watch.hpp"
@@ -164,6 +165,7 @@ class member {
 
   // Each part may use those above it.
   cluster_agreement agreement_{replica_};
+  group_time time_{replica_, agreement_};
   membership_watch membership_{replica_};
   replica_status status_{replica_, agreement_, membership_, reads_, lag_};
   membership_changes changes_{replica_, agreement_, membership_, status_};

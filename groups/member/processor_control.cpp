@@ -183,8 +183,9 @@ void processor_control::commit(control_request&& r) {
   const auto reject = [&](const std::string& why) {
     r.done->fail(error_code::refused, "group '" + replica_.spec.name + "': " + why);
   };
-  const auto needed = wanted.kind == control_kind::compare ? codec::feature::comparison_entries
-                                                           : codec::feature::control_entries;
+  auto needed = codec::feature::control_entries;
+  if (wanted.kind == control_kind::compare) needed = codec::feature::comparison_entries;
+  if (wanted.kind == control_kind::reset_time) needed = codec::feature::timed_groups;
   if (!agreement_.supports(needed)) {
     return r.done->fail(error_code::refused, needs_upgrade(replica_.spec.name, needed));
   }

@@ -3,15 +3,27 @@
 #include <utility>
 
 #include "actors/apply_command.hpp"
+#include "actors/applying/monitored_state.hpp"
 #include "actors/callback.hpp"
 #include "groups/processing/query_pool.hpp"
 
 namespace troupe::groups {
 
+using timing = actors::monitored_state::timing;
+
+void await_actor_replica(const persistence::group_state& data) {
+  set_time_use(data, timing::unknown);
+}
+
+void keep_time(const persistence::group_state& data) {
+  set_time_use(data, timing::timed);
+}
+
 actor_replica::actor_replica(std::shared_ptr<processor> served,
                              const persistence::group_state& data,
                              std::function<void(std::chrono::milliseconds)> commit_later)
     : served_(std::move(served)), commit_later_(std::move(commit_later)) {
+  set_time_use(data, calls_.is_timed() ? timing::timed : timing::none);
   actors::call_back([&] { served_->loaded(*data.view()); });
 }
 
@@ -26,10 +38,11 @@ void actor_replica::apply(const actors::apply_batch& batch,
   write_ = batch.data->begin();
   promise_ = std::move(promise);
   done_ = {};
+  due_in_ = batch.wants_next_due && calls_.is_timed() ? batch.data : nullptr;
   for (const auto& entry : batch.commands) {
     done_.replies.push_back(actors::apply_command(
         entry, *write_,
-        [&](const command& c, state_batch& data) { return served_->apply(c, data); }));
+        [&](const command& c, state_batch& data) { return calls_.apply(c, data); }));
     if (!write_->read_status().ok() || clock::now() >= turn_end) break;
   }
   change_ = batch.change_at(done_.replies.size());
@@ -47,6 +60,9 @@ void actor_replica::commit() {
   write_.reset();
   // After a failure the replica restarts with a new actor, which loads again.
   if (done_.status.ok()) actors::call_back([&] { served_->committed(); });
+  if (done_.status.ok() && due_in_) {
+    actors::call_back([&] { calls_.find_due(*due_in_->view(), done_.next_due); });
+  }
   promise_.deliver(std::move(done_));
 }
 

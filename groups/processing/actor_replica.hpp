@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 
+#include "actors/applying/processor_time.hpp"
 #include "actors/messages.hpp"
 #include "persistence/group_state.hpp"
 #include "troupe/processor.hpp"
@@ -14,6 +15,12 @@ namespace troupe::groups {
 
 /// Sent by the actor to itself while the store is stalled.
 struct commit_again {};
+
+/// Call it before the actor is spawned: commands then wait until it is known whether they need the
+/// time.
+void await_actor_replica(const persistence::group_state& data);
+/// For a processor actor that handles the messages itself; see troupe::processor_protocol.
+void keep_time(const persistence::group_state& data);
 
 class actor_replica {
  public:
@@ -36,11 +43,13 @@ class actor_replica {
   void stop_leading();
 
   std::shared_ptr<processor> served_;
+  actors::processor_time calls_{*served_};
   std::function<void(std::chrono::milliseconds)> commit_later_;
   raft::term leading_term_;  ///< none unless leader_stopped() is due
 
   // The batch in flight, if `write_` is set.
   std::unique_ptr<persistence::state_write> write_;
+  std::shared_ptr<persistence::group_state> due_in_;  ///< null unless its next deadline is wanted
   persistence::applied_change change_;
   actors::apply_done done_;
   caf::typed_response_promise<actors::apply_done> promise_;

@@ -6,6 +6,7 @@
 
 #include "actors/apply_command.hpp"
 #include "actors/applying/monitored_state.hpp"
+#include "actors/applying/processor_time.hpp"
 #include "actors/aside.hpp"
 #include "actors/direct.hpp"
 #include "actors/io_scheduler.hpp"
@@ -29,6 +30,7 @@ struct stalled_batch {
   persistence::applied_change change;
   actors::apply_done done;
   caf::typed_response_promise<actors::apply_done> answer;
+  bool wants_next_due = false;
 };
 
 /// What hosts of one processor share: a host may be started again while its predecessor is still
@@ -43,6 +45,7 @@ struct served_processor {
   const bool loads_aside;
   const bool is_quick;  ///< it has asked to run on the I/O threads
   std::timed_mutex busy;
+  actors::processor_time calls{*object};      ///< needs `busy`
   std::atomic<std::uint64_t> newest_host{0};  ///< the only one that still has something to say
   std::atomic<raft::term> leading_term{};     ///< none unless leader_stopped() is due
   std::uint32_t abandoned_calls = 0;  ///< the monitor's count when this was made
@@ -175,10 +178,14 @@ host_state::~host_state() {
 }
 
 /// Lets the processor say what changed, before the answers do.
-void tell_committed(const host_state& state) {
+void tell_committed(const host_state& state, stalled_batch& batch) {
   auto& served = *state.served;
   const turn_with now(served, state.number);
-  if (now) run_hook(*state.data, "committed", [&] { served.object->committed(); });
+  if (!now) return;
+  run_hook(*state.data, "committed", [&] { served.object->committed(); });
+  if (!batch.wants_next_due || !served.calls.is_timed()) return;
+  run_hook(*state.data, "next_due",
+           [&] { served.calls.find_due(*state.data->view(), batch.done.next_due); });
 }
 
 void commit(self_pointer self, stalled_batch batch) {
@@ -191,7 +198,7 @@ void commit(self_pointer self, stalled_batch batch) {
     return;
   }
   self->state.has_strayed = !batch.done.status.ok();
-  if (batch.done.status.ok()) tell_committed(self->state);
+  if (batch.done.status.ok()) tell_committed(self->state, batch);
   batch.answer.deliver(std::move(batch.done));
 }
 
@@ -241,7 +248,7 @@ void apply_some(self_pointer self, const actors::apply_batch& job, stalled_batch
     }
     batch.done.replies.push_back(actors::apply_command(
         job.commands[i], *batch.write, [&](const command& c, persistence::state_batch& data) {
-          return served.object->apply(c, data);
+          return served.calls.apply(c, data);
         }));
     const bool has_failed = !batch.done.replies.back().success && !batch.write->read_status().ok();
     if (has_failed || time.is_up_after(i + 1)) break;
@@ -252,7 +259,7 @@ void apply_some(self_pointer self, const actors::apply_batch& job, stalled_batch
 }
 
 void apply(self_pointer self, const actors::apply_batch& job, const apply_answer& answer) {
-  stalled_batch batch{job.data->begin(), {}, {}, answer};
+  stalled_batch batch{job.data->begin(), {}, {}, answer, job.wants_next_due};
   batch.done.takes_it_again = true;
   apply_some(self, job, batch);
   if (batch.done.status.ok()) return commit(self, std::move(batch));
@@ -418,6 +425,7 @@ processor_maker host_maker(std::shared_ptr<processor> p, std::shared_ptr<query_p
                          const std::shared_ptr<persistence::group_state>& data) {
     replace_if_abandoned(*current, *data);
     const auto served = *current;
+    if (served->calls.is_timed()) set_time_use(*data, actors::monitored_state::timing::timed);
     const actors::spawns_as kind(served->is_quick ? actors::actor_kind::internal
                                                   : actors::actor_kind::processor_host);
     if (!served->object->may_block()) {

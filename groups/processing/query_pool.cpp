@@ -84,7 +84,7 @@ namespace {
 std::pair<std::unique_ptr<persistence::state_view>, raft::log_index> view_with_index(
     persistence::group_state& data, bool needs_index) {
   constexpr int attempts_max = 8;
-  if (!needs_index) return {data.view(), {}};
+  if (!needs_index) return {data.view(), raft::log_index{}};
   for (int attempt = 1;; ++attempt) {
     const auto index = data.applied();
     auto view = data.view();

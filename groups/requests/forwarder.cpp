@@ -225,7 +225,9 @@ void ask(self_pointer self, const routed_ptr& p, known_way way) {
                   asked = name == 0 ? nullptr : state.asked](result outcome) mutable {
     place.reset();
     if (asked && !asked->take(p->group, name)) return;
-    if (!outcome && p->request.after) codec::explain_unknown_wait(outcome.error());
+    if (!outcome && p->request.after) {
+      outcome = raft::unexpected(codec::explain_unknown_wait(outcome.error()));
+    }
     const auto code = outcome ? error_code::ok : outcome.error().code;
     if (p->from != request_source::relayed && may_repeat(code, !is_named || p->trace)) {
       return send(me, hop_ended{p, std::move(outcome).error(), true});

@@ -23,6 +23,7 @@
 
 namespace troupe::groups {
 
+class node_clock;
 class turn_line;
 
 /// What does not change while a node runs.
@@ -77,6 +78,7 @@ struct node_parts {
   std::shared_ptr<actors::published<forwarder_actor>> router =
       std::make_shared<actors::published<forwarder_actor>>();
   std::shared_ptr<turn_line> turns;  ///< null: no group waits for a turn
+  std::shared_ptr<node_clock> time;  ///< null only in tests without timed groups
   std::shared_ptr<role_list> roles = std::make_shared<role_list>();
   std::shared_ptr<node_figures> figures = std::make_shared<node_figures>();
   std::shared_ptr<actors::disk_room> room = std::make_shared<actors::disk_room>();

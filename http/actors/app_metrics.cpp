@@ -102,7 +102,7 @@ constexpr metrics::metric_of<local_app> app_table[] = {
     {"troupe_app_running", "1 if this node's shards are started, have leaders and no problem.",
      gauge, [](const local_app& r) { return r.flag(r.is_running()); }},
     {"troupe_app_clocks_agree", "1 if cluster time is the median of the voters' clocks.", gauge,
-     [](const local_app& r) { return r.flag(r.clock.state == durable::clock_state::agreed); }},
+     [](const local_app& r) { return r.flag(r.clock.state == groups::clock_state::agreed); }},
     {"troupe_app_actors", "Stored actors.", gauge,
      [](const local_app& r) { return number(r.status.actors); }},
     {"troupe_app_timers", "Pending timers, delayed messages and deadlines.", gauge,

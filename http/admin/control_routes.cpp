@@ -135,6 +135,11 @@ void add_control_routes(router& routes, const std::shared_ptr<node>& running) {
                  pass_on_control(call, *running, group, wanted, route.form);
                });
   }
+  routes.add("POST", "/admin/v1/groups/{group}/reset-time",
+             [running](const exchange_ptr& call, const std::string& group) {
+               const codec::control wanted{codec::control_kind::reset_time};
+               pass_on_control(call, *running, group, wanted, "");
+             });
   routes.add("POST", "/admin/v1/groups/{group}/set-aside",
              [running](const exchange_ptr& call, const std::string& group) {
                pass_on_control(call, *running, group, set_aside_in(call->request().body),

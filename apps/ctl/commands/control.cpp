@@ -33,21 +33,17 @@ outcome post_control(session& s, const std::string& group, const char* action,
   return report(s, *answer, "group " + group + ": " + done);
 }
 
-/// The name of an app with several shards stands for all of them.
-outcome pin_version(session& s, const control_arguments& a) {
-  const nlohmann::json body{{"version", a.version}};
-  const auto done = a.version == 0
-                        ? "not pinned; the highest version that all nodes support becomes active. "
-                          "In a worker app, the next new version does, and older workers exit"
-                        : "no version above " + std::to_string(a.version) + " becomes active";
-  auto pinned = post_control(s, a.group, "pin", body, done);
-  if (pinned || pinned.error().code != "unknown_group") return pinned;
+/// The name of an app with several shards, or of a kind, stands for all its groups.
+outcome post_to_all(session& s, const std::string& name, const char* action,
+                    const nlohmann::json& body, const std::string& done) {
+  auto posted = post_control(s, name, action, body, done);
+  if (posted || posted.error().code != "unknown_group") return posted;
   const auto placement = read_placement(s);
-  if (placement.is_null()) return pinned;
+  if (placement.is_null()) return posted;
   nlohmann::json accepted;
   for (const auto& shard : placement.at("groups")) {
-    if (shard.at("app") != a.group) continue;
-    const auto answer = send_control(s, shard.at("name"), "pin", body);
+    if (shard.at("app") != name) continue;
+    const auto answer = send_control(s, shard.at("name"), action, body);
     if (!answer && answer.error().code == "unknown_group") continue;  // removed meanwhile
     if (!answer) {
       auto failed = answer.error();
@@ -56,7 +52,19 @@ outcome pin_version(session& s, const control_arguments& a) {
     }
     accepted = *answer;
   }
-  return accepted.is_null() ? pinned : report(s, accepted, "app " + a.group + ": " + done);
+  return accepted.is_null() ? posted : report(s, accepted, "app " + name + ": " + done);
+}
+
+outcome pin_version(session& s, const control_arguments& a) {
+  const auto done = a.version == 0
+                        ? "not pinned; the highest version that all nodes support becomes active. "
+                          "In a worker app, the next new version does, and older workers exit"
+                        : "no version above " + std::to_string(a.version) + " becomes active";
+  return post_to_all(s, a.group, "pin", {{"version", a.version}}, done);
+}
+
+outcome reset_group_time(session& s, const control_arguments& a) {
+  return post_to_all(s, a.group, "reset-time", nlohmann::json::object(), "the time is reset");
 }
 
 outcome skip_entry(session& s, const control_arguments& a) {
@@ -100,6 +108,8 @@ void add_control_commands(CLI::App& group, command& selected) {
       ->required()
       ->check(CLI::Range(std::uint32_t{1}, UINT32_MAX));
   add("unpin", "allow a group or app to activate newer versions again", pin_version);
+  add("reset-time", "set a timed group, or all groups of a kind, back to cluster time",
+      reset_group_time);
 
   const auto [skip, skipped] =
       add("skip", "discard a command that crashes the processor, on every replica", skip_entry);

@@ -1,9 +1,9 @@
 // Cluster time from the voters' clocks.
-#include "durable/shard/driving/cluster_clock.hpp"
+#include "groups/time/cluster_clock.hpp"
 
 #include <catch2/catch.hpp>
 
-namespace troupe::durable::shard_test {
+namespace troupe::groups::shard_test {
 namespace {
 
 constexpr std::uint64_t true_ms = 1'000'000'000;
@@ -77,4 +77,4 @@ TEST_CASE("a single voter follows its clock and reports a jump of over an hour")
   CHECK(jumped.time_ms == true_ms + 4 * hour_ms);
 }
 
-}  // namespace troupe::durable::shard_test
+}  // namespace troupe::groups::shard_test

@@ -1,9 +1,9 @@
-#include "durable/host/voter_clocks.hpp"
+#include "groups/time/voter_clocks.hpp"
 
 #include <algorithm>
 #include <utility>
 
-namespace troupe::durable {
+namespace troupe::groups {
 namespace {
 
 std::uint64_t advanced_by(std::uint64_t time_ms, std::uint64_t elapsed_ms) {
@@ -75,4 +75,4 @@ clock_reading voter_clocks::read(local_time now, std::uint64_t shard_ms) {
   return reading;
 }
 
-}  // namespace troupe::durable
+}  // namespace troupe::groups

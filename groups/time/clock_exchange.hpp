@@ -4,17 +4,17 @@
 
 #include <memory>
 
-#include "durable/host/voter_clocks.hpp"
+#include "groups/time/voter_clocks.hpp"
 #include "groups/tables/neighbours.hpp"
 
-namespace troupe::durable {
+namespace troupe::groups {
 
 local_time read_local_time();
 
 /// From now on, the node's responses also give its cluster time, if it has one.
-void share_cluster_time(groups::neighbours& nodes, std::shared_ptr<clock_samples> samples);
+void share_cluster_time(neighbours& nodes, std::shared_ptr<clock_samples> samples);
 
 /// Asks each of the other voters once. The responses are added to `clocks`.
-void sample_clocks(const groups::neighbours& nodes, const std::shared_ptr<voter_clocks>& clocks);
+void sample_clocks(const neighbours& nodes, const std::shared_ptr<voter_clocks>& clocks);
 
-}  // namespace troupe::durable
+}  // namespace troupe::groups

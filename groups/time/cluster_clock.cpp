@@ -1,8 +1,8 @@
-#include "durable/shard/driving/cluster_clock.hpp"
+#include "groups/time/cluster_clock.hpp"
 
 #include <algorithm>
 
-namespace troupe::durable {
+namespace troupe::groups {
 namespace {
 
 constexpr std::uint64_t clock_difference_ms_max = 2'000;
@@ -53,4 +53,4 @@ clock_reading cluster_clock::read(clock_inputs inputs) {
   return reading;
 }
 
-}  // namespace troupe::durable
+}  // namespace troupe::groups

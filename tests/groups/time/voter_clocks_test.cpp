@@ -1,10 +1,10 @@
-#include "durable/host/voter_clocks.hpp"
+#include "groups/time/voter_clocks.hpp"
 
 #include <catch2/catch.hpp>
 
 namespace voter_clocks_test {
 
-using namespace troupe::durable;
+using namespace troupe::groups;
 using troupe::raft::node_id;
 
 constexpr std::uint64_t noon_ms = 1'700'000'000'000;

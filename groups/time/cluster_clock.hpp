@@ -10,7 +10,7 @@
 #include <optional>
 #include <vector>
 
-namespace troupe::durable {
+namespace troupe::groups {
 
 struct clock_inputs {
   /// The current wall clocks of the voters and `learners` that this node is connected to, and its
@@ -55,4 +55,4 @@ class cluster_clock {
   std::optional<std::uint64_t> first_monotonic_ms_;
 };
 
-}  // namespace troupe::durable
+}  // namespace troupe::groups

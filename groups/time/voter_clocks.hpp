@@ -9,10 +9,10 @@
 #include <utility>
 #include <vector>
 
-#include "durable/shard/driving/cluster_clock.hpp"
+#include "groups/time/cluster_clock.hpp"
 #include "raft/types.hpp"
 
-namespace troupe::durable {
+namespace troupe::groups {
 
 /// One node's two clocks at one moment.
 struct local_time {
@@ -66,4 +66,4 @@ class voter_clocks {
   cluster_clock clock_;
 };
 
-}  // namespace troupe::durable
+}  // namespace troupe::groups

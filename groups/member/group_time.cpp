@@ -1,0 +1,90 @@
+#include "groups/member/group_time.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "codec/time_stamp.hpp"
+#include "groups/time/node_clock.hpp"
+
+namespace troupe::groups {
+
+using timing = actors::monitored_state::timing;
+
+group_time::~group_time() {
+  if (has_joined_) replica_.node.time->unsubscribe(this);
+}
+
+error group_time::stamp(std::vector<raft::bytes>& commands, raft::entry_type& type) {
+  if (data_->time_use() == timing::none || !replica_.leads()) return {};
+  const auto& facts = replica_.facts();
+  const auto known = std::max(agreement_.level(), facts.nodes->agreed());
+  // A new group has no level for a moment.
+  const auto reachable = known == codec::group_level{} ? facts.level_max : known;
+  if (data_->time_use() == timing::timed && !supports(reachable, codec::feature::timed_groups)) {
+    return {error_code::refused,
+            "group '" + replica_.spec.name + "' has a timed processor, which needs feature level " +
+                "7. Upgrade every node, then run troupectl finish-upgrade",
+            {}};
+  }
+  const auto time_ms = now_ms();
+  if (time_ms == 0) return {error_code::no_leader, {}, {}};
+  const auto kind = type == raft::entry_type::session ? codec::stamped_kind::session_command
+                                                      : codec::stamped_kind::command;
+  for (auto& command : commands) command = codec::encode_stamped({kind, time_ms, command});
+  type = raft::entry_type::timed;
+  return {};
+}
+
+void group_time::applied(const actors::applied& batch) {
+  if (!batch.has_next_due || batch.index < expiry_ || !replica_.leads()) return;
+  const auto wanted = batch.next_due.value_or(time_point{}).time_since_epoch().count();
+  const auto due_ms = batch.next_due ? std::max<std::int64_t>(wanted, 1) : 0;
+  if (std::cmp_equal(due_ms, due_ms_)) return;
+  due_ms_ = static_cast<std::uint64_t>(due_ms);
+  wake_at(due_ms_);
+}
+
+void group_time::update() {
+  if (data_->time_use() != timing::timed) return;
+  join_clock();
+  if (due_ms_ == 0 || !replica_.leads()) return;
+  const auto time_ms = now_ms();
+  if (time_ms < due_ms_) return wake_at(due_ms_);
+  if (!replica_.node.room->is_short()) {
+    const std::vector expiry{codec::encode_stamped({codec::stamped_kind::expiry, time_ms})};
+    if (const auto at = replica_.core->propose(expiry, std::nullopt, raft::entry_type::timed)) {
+      expiry_ = at->last;
+      due_ms_ = 0;
+      return wake_at(0);
+    }
+  }
+  wake_at(time_ms + node_clock::recheck_ms);
+}
+
+void group_time::forget() {
+  expiry_ = {};
+  if (std::exchange(due_ms_, 0) != 0) wake_at(0);
+}
+
+std::uint64_t group_time::now_ms() {
+  join_clock();
+  return has_joined_ ? replica_.node.time->cluster_time_ms() : 0;
+}
+
+/// Followers too, so that a new leader continues from the time that all clocks had given.
+void group_time::join_clock() {
+  const bool is_timed = data_->time_use() == timing::timed;
+  if (has_joined_ || !is_timed || !agreement_.supports(codec::feature::timed_groups)) return;
+  replica_.node.time->subscribe(this, *replica_.host.system);
+  has_joined_ = true;
+  replica_.node.time->keep_time();
+}
+
+void group_time::wake_at(std::uint64_t time_ms) {
+  join_clock();
+  if (!has_joined_) return;  // update() comes again when the level has risen
+  replica_.node.time->wake_at(
+      this, time_ms, [self = replica_.host.self] { actors::send_urgent(self, actors::due{}); });
+}
+
+}  // namespace troupe::groups

@@ -1,0 +1,48 @@
+// group_time: for a processor that is `timed`, has the leader stamp each command with cluster time,
+// and append an expiry when the processor's next deadline has come. It sets no timer of its own, so
+// an idle group stays quiescent. Independent of how cluster time is found.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <vector>
+
+#include "actors/applying/monitored_state.hpp"
+#include "groups/member/cluster_agreement.hpp"
+#include "groups/member/replica_parts.hpp"
+
+namespace troupe::groups {
+
+class group_time {
+ public:
+  group_time(replica_parts& replica, const cluster_agreement& agreement)
+      : replica_(replica), agreement_(agreement) {}
+  ~group_time();
+  group_time(const group_time&) = delete;
+  group_time& operator=(const group_time&) = delete;
+
+  void started(std::shared_ptr<const actors::monitored_state> data) { data_ = std::move(data); }
+  /// Does nothing unless this is the leader of a timed group. Otherwise it stamps the commands and
+  /// changes their `type`. Errors: no_leader (try again shortly), refused.
+  [[nodiscard]] error stamp(std::vector<raft::bytes>& commands, raft::entry_type& type);
+  void applied(const actors::applied& batch);
+  /// Call it in each flush, before the core's output is taken.
+  void update();
+  /// The replica no longer leads.
+  void forget();
+
+ private:
+  /// 0 while it is unknown.
+  [[nodiscard]] std::uint64_t now_ms();
+  void join_clock();
+  void wake_at(std::uint64_t time_ms);
+
+  replica_parts& replica_;
+  const cluster_agreement& agreement_;
+  std::shared_ptr<const actors::monitored_state> data_;
+  bool has_joined_ = false;
+  std::uint64_t due_ms_ = 0;  ///< 0: nothing is due
+  raft::log_index expiry_;    ///< the last that was appended; deadlines from before it are outdated
+};
+
+}  // namespace troupe::groups

@@ -1,0 +1,76 @@
+// node_clock: the only periodic work of a node's shards and timed groups. Once a second it samples
+// the clocks of the other nodes for all of them, and gives each shard a tick. It also has the
+// deadlines of all timed groups. Independent of what a tick or a deadline does. Thread-safe.
+//
+//   blocks   no; it runs on a loop_actor while it has subscribers
+//   bound    one deadline per subscriber
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <set>
+#include <utility>
+
+#include "actors/loop_actor.hpp"
+#include "groups/tables/neighbours.hpp"
+#include "groups/time/voter_clocks.hpp"
+
+namespace troupe::groups {
+
+class node_clock : public std::enable_shared_from_this<node_clock> {
+ public:
+  /// How often to look for what sends no notice, such as the first clock samples.
+  static constexpr std::uint64_t recheck_ms = 50;
+
+  /// Also responds to the other nodes' requests for this node's clocks.
+  node_clock(raft::node_id self, std::shared_ptr<neighbours> nodes);
+
+  [[nodiscard]] const std::shared_ptr<clock_samples>& samples() const { return samples_; }
+  /// `tick` runs on an I/O thread, and may be running when unsubscribe() returns.
+  void subscribe(const void* who, caf::actor_system& system, std::function<void()> tick = {});
+  void unsubscribe(const void* who);
+  /// No clock is sampled before this is called, because older releases do not know the request.
+  /// `is_urgent`: the next samples are taken at once, unless the last are younger than recheck_ms.
+  void want_samples(bool is_urgent);
+
+  /// From now on the node follows the time of all nodes' clocks. Implies want_samples().
+  void keep_time();
+  /// That time; 0 while it is unknown.
+  [[nodiscard]] std::uint64_t cluster_time_ms();
+  /// Calls `wake` once, like a tick, when that time has reached `time_ms`. Replaces the subscriber's
+  /// deadline; 0 only removes it.
+  void wake_at(const void* who, std::uint64_t time_ms, std::function<void()> wake);
+
+ private:
+  using time_point = actors::loop_actor::time_point;
+
+  struct subscriber {
+    std::function<void()> tick;
+    std::uint64_t due_ms = 0;
+    std::function<void()> wake{};
+  };
+
+  time_point step(time_point now);
+  /// Returns the time of the next deadline.
+  time_point wake_due(time_point now);
+
+  const raft::node_id self_;
+  const std::shared_ptr<const neighbours> nodes_;
+  const std::shared_ptr<clock_samples> samples_ = std::make_shared<clock_samples>();
+  const std::shared_ptr<voter_clocks> all_nodes_;
+  std::atomic<bool> is_wanted_{false};
+  std::atomic<bool> is_urgent_{false};
+  std::atomic<bool> keeps_time_{false};
+
+  std::mutex mutex_;
+  std::map<const void*, subscriber> subscribers_;
+  std::set<std::pair<std::uint64_t, const void*>> deadlines_;
+  std::shared_ptr<actors::loop_actor> loop_;  ///< null without subscribers
+  time_point recheck_at_;
+  time_point tick_at_;
+};
+
+}  // namespace troupe::groups
