@@ -20,7 +20,8 @@ raft::configuration without_lost(const placement::directory& state,
   return left;
 }
 
-/// The planner corrects zones and load later. `turn` spreads several shards meanwhile.
+/// The planner corrects zones and load later. `turn` spreads several shards meanwhile. A kind
+/// leaves its zones only if they have no node left, because the rescue could not finish otherwise.
 node_list voters_of_recreated(const placement::directory& state, const std::string& app,
                               const node_list& reached, std::size_t turn) {
   node_list able;
@@ -30,9 +31,11 @@ node_list voters_of_recreated(const placement::directory& state, const std::stri
     }
   }
   node_list voters;
-  for (std::size_t i = 0; i < std::min<std::size_t>(state.replicas, able.size()); ++i) {
-    voters = placement::with(std::move(voters), able[(turn + i) % able.size()]);
+  for (std::size_t i = 0; i < able.size() && voters.size() < state.replicas_of(app); ++i) {
+    const auto id = able[(turn + i) % able.size()];
+    if (!state.is_misplaced(app, id, voters)) voters = placement::with(std::move(voters), id);
   }
+  if (voters.empty() && !able.empty()) voters = {able[turn % able.size()]};
   return voters;
 }
 

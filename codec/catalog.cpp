@@ -1,16 +1,18 @@
 #include "codec/catalog.hpp"
 
 #include "codec/fields.hpp"
+#include "codec/kind_layout_fields.hpp"
 #include "codec/limits.hpp"
 
 namespace troupe::codec {
 
 void fields(auto& f, is<catalog_request> auto& m) {
   f.tuple("request", 4);
-  f("action", m.action, as::at_most{static_cast<std::uint64_t>(catalog_action::find)});
+  f("action", m.action, as::at_most{static_cast<std::uint64_t>(catalog_action::place)});
   f("name", m.name, as::binary{request_group_bytes_max});
   f("after", m.after, as::binary{request_group_bytes_max});
   f("limit", m.limit);
+  if (m.action == catalog_action::place) f("layout", m.layout, as::tuple{3});
 }
 
 void fields(auto& f, is<catalog_page> auto& m) {

@@ -1,5 +1,5 @@
-// catalog: the requests that create, remove and list the groups of kinds, as a native client sends
-// them. Independent of how they are carried out. See docs/specification/wire-format.md.
+// catalog: the requests that create, remove, list and place the groups of kinds, as a native client
+// sends them. Independent of how they are carried out. See docs/specification/wire-format.md.
 #pragma once
 
 #include <cstdint>
@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "codec/decode_error.hpp"
+#include "codec/kind_layout.hpp"
 #include "raft/expected.hpp"
 
 namespace troupe::codec {
@@ -23,22 +24,23 @@ inline bool says_catalog_is_unknown(std::string_view message) {
 inline constexpr std::uint32_t catalog_page_max = 10'000;
 
 /// The values are on the wire: never renumber them.
-enum class catalog_action : std::uint8_t { create, remove, list, find };
+enum class catalog_action : std::uint8_t { create, remove, list, find, place };
 
 constexpr bool is_change(catalog_action action) {
-  return action == catalog_action::create || action == catalog_action::remove;
+  return action != catalog_action::list && action != catalog_action::find;
 }
 
 struct catalog_request {
   catalog_action action = catalog_action::list;
-  std::string name{};   ///< of the group, or of the kind to list
+  std::string name{};   ///< of the group, or of the kind to list or place
   std::string after{};  ///< only to list
   std::uint32_t limit = 0;
+  kind_layout layout{};  ///< only to place
   friend bool operator==(const catalog_request&, const catalog_request&) = default;
 };
 
 /// The response to `list`. That to `create` and `find` is the group's exact name, and that to
-/// `remove` is empty.
+/// `remove` and `place` is empty.
 struct catalog_page {
   std::vector<std::string> groups{};
   bool has_more = false;

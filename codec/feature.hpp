@@ -71,6 +71,8 @@ enum class feature : std::uint8_t {
   cluster_members = 7,
   /// A restore holds its groups in the directory, instead of pausing placement.
   group_holds = 7,
+  /// A kind can have its own number of replicas, and be kept in certain zones.
+  kind_layouts = 7,
   /// Many small groups of kinds may be moved at once.
   small_moves = 7,
   /// Nodes fetch the states of many groups from each other with one request.

@@ -79,7 +79,8 @@ void fields(auto& f, codec::is<shard_report> auto& m) {
   f("has_schema_conflict", m.has_schema_conflict);
   f("problem", m.problem);
   f("time_ms", m.clock.time_ms);
-  f("clocks", m.clock.state, codec::as::at_most{static_cast<std::uint64_t>(groups::clock_state::unknown)});
+  f("clocks", m.clock.state,
+    codec::as::at_most{static_cast<std::uint64_t>(groups::clock_state::unknown)});
   f("status", m.status, as_nested_status{});
 }
 

@@ -1,5 +1,6 @@
 #include "troupe/kinds.hpp"
 
+#include <set>
 #include <utility>
 
 #include "actors/callback.hpp"
@@ -94,6 +95,21 @@ void group_catalog::remove_group(const std::string& group, std::chrono::millisec
 std::future<error> group_catalog::remove_group(const std::string& group,
                                                std::chrono::milliseconds timeout) {
   return watched_future::of<error>([&](const auto& done) { remove_group(group, timeout, done); });
+}
+
+void group_catalog::place_kind(const std::string& kind, const kind_placement& wanted,
+                               std::chrono::milliseconds timeout, std::function<void(error)> done) {
+  const std::set<std::string> zones(wanted.zones.begin(), wanted.zones.end());
+  change({.action = codec::catalog_action::place,
+          .name = kind,
+          .layout = {wanted.replicas, {zones.begin(), zones.end()}, wanted.one_per_zone}},
+         timeout, std::move(done));
+}
+
+std::future<error> group_catalog::place_kind(const std::string& kind, const kind_placement& wanted,
+                                             std::chrono::milliseconds timeout) {
+  return watched_future::of<error>(
+      [&](const auto& done) { place_kind(kind, wanted, timeout, done); });
 }
 
 void group_catalog::list_groups(const std::string& kind, const group_list_options& options,

@@ -1,3 +1,5 @@
+#include "troupe/test_replica.hpp"
+
 #include <algorithm>
 #include <optional>
 #include <stdexcept>
@@ -6,7 +8,6 @@
 #include "actors/apply_command.hpp"
 #include "actors/applying/processor_time.hpp"
 #include "persistence/memory_state.hpp"
-#include "troupe/test_replica.hpp"
 
 namespace troupe {
 
@@ -47,9 +48,8 @@ void test_replica::advance(std::chrono::milliseconds time) {
 
 reply test_replica::commit(const command& entry) {
   const auto write = state_->begin();
-  auto replied = actors::apply_command(entry, *write, [&](const command& c, state_batch& batch) {
-    return calls_->apply(c, batch);
-  });
+  auto replied = actors::apply_command(
+      entry, *write, [&](const command& c, state_batch& batch) { return calls_->apply(c, batch); });
   if (const auto stored = write->commit({entry.index, entry.term, {}}); !stored.ok()) {
     throw std::runtime_error(stored.message());
   }

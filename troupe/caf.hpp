@@ -211,8 +211,8 @@ error add_actor_kind(node& on, const std::string& kind, Make make) {
   return {};
 }
 
-/// The same as a kind_definition, for node::add() or server::add(). The third parameter of `make` is
-/// a `const group_context&`.
+/// The same as a kind_definition, for node::add() or server::add(). The third parameter of `make`
+/// is a `const group_context&`.
 template <class Actor, class Make>
 kind_definition actor_kind(std::string kind, Make make) {
   return actor_processor_kind(std::move(kind), [make](const group_context& group) {

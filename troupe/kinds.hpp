@@ -64,6 +64,13 @@ struct kind_definition {
   std::function<void(const group_context& group, groups::group_spec& spec)> describe{};
 };
 
+/// For place_kind(). The default one restricts nothing.
+struct kind_placement {
+  std::uint32_t replicas = 0;        ///< of each group: 3 or 5. 0 means placement_options::replicas
+  std::vector<std::string> zones{};  ///< the only ones that may hold replicas; empty means all
+  bool one_per_zone = false;  ///< no zone gets a second replica of a group, not even as a repair
+};
+
 struct group_list_options {
   std::string after{};         ///< list the names after this one, such as group_page::next
   std::uint32_t limit = 1000;  ///< 1 to 10,000
@@ -129,6 +136,15 @@ class group_catalog {
                     std::function<void(error)> done);
   [[nodiscard]] std::future<error> remove_group(
       const std::string& group, std::chrono::milliseconds timeout = group_change_timeout);
+
+  /// Replaces the kind's placement, which the cluster stores. After success, new groups follow it,
+  /// and the replicas of the others are being moved. Needs placement, feature level 7 and, from a
+  /// client, an administrator. Further error: refused (the cluster's nodes cannot meet it).
+  void place_kind(const std::string& kind, const kind_placement& wanted,
+                  std::chrono::milliseconds timeout, std::function<void(error)> done);
+  [[nodiscard]] std::future<error> place_kind(
+      const std::string& kind, const kind_placement& wanted,
+      std::chrono::milliseconds timeout = group_change_timeout);
 
   /// One page of a kind's groups. It reflects every change that had succeeded before the call.
   void list_groups(const std::string& kind, const group_list_options& options,

@@ -96,8 +96,8 @@ struct command {
   std::uint32_t version = 1;  ///< the processor version active at this index; see node::versions()
   /// The group's feature level at this index. Troupe's own processors choose their rules by it.
   feature_level level = codec::newest_group_level;
-  /// Cluster time when the leader appended it, if its processor is `timed`; otherwise zero. It never
-  /// goes back within a group.
+  /// Cluster time when the leader appended it, if its processor is `timed`; otherwise zero. It
+  /// never goes back within a group.
   time_point time{};
   bool is_expiry = false;   ///< it is for timed::expire(), and has no data
   bool is_stamped = false;  ///< `data` starts with the time; false in processor::apply()

@@ -83,6 +83,9 @@ class simulation final : public test_cluster {
   /// all. To create and remove them, use testing::processes.
   simulation(const processor_factory& make, const std::string& group,
              const simulation_options& options = {});
+  /// The same with a kind_definition, which needs `make`. The group's ID is 1.
+  simulation(const kind_definition& kind, const std::string& group,
+             const simulation_options& options = {});
   ~simulation() override;
 
   bool run_until(const std::function<bool()>& is_done, duration timeout) override;

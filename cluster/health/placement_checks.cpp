@@ -152,7 +152,7 @@ void check_planner(const placement_summary& placement, findings& out) {
   std::map<std::string, std::vector<std::string>> lasting;  // groups by message
   for (const auto& wait : placement.waits) {
     if (wait.reason == "no_spare_node" || wait.reason == "unsupported_version" ||
-        wait.reason == "no_disk_space") {
+        wait.reason == "no_disk_space" || wait.reason == "no_node_in_zones") {
       lasting[wait.message].push_back(wait.group);
     }
   }
@@ -223,6 +223,17 @@ void check_zone_spread(const placement_summary& placement, findings& out) {
       about(placement, groups, kind_named("zone"), "one zone holds a majority of the voters of ",
             remedy().ctl("the planner spreads them when it can; to see what it waits for: ",
                          {"placement", "plan"})));
+}
+
+/// Also while they move, so that an operator knows when the last replica has left.
+void check_kind_zones(const placement_summary& placement, findings& out) {
+  const auto groups = placed_groups_where(placement, [](const auto& g) { return g.is_misplaced; });
+  if (groups.empty()) return;
+  out.push_back(about(placement, groups, kind_named("zone"),
+                      "groups with a replica in a zone that their kind does not allow: ",
+                      remedy().ctl("the planner moves them, and a node that is down deletes its "
+                                   "replicas when it returns; to see what is awaited: ",
+                                   {"placement", "plan"})));
 }
 
 /// Zones that promise more than they can do.
@@ -336,6 +347,7 @@ void check_placement(const cluster_picture& cluster, findings& out) {
   check_planner(placement, out);
   check_redundancy(cluster, out);
   check_zone_spread(placement, out);
+  check_kind_zones(placement, out);
 }
 
 }  // namespace troupe::health

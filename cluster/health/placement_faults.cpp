@@ -2,18 +2,34 @@
 
 #include <algorithm>
 #include <map>
-#include <set>
 
 namespace troupe::health {
+namespace {
+
+/// A replica counts until its node has deleted it.
+bool has_misplaced_replica(const placement::directory& state,
+                           const placement::group_record& group) {
+  if (!state.layouts.contains(group.app)) return false;
+  const auto is_outside = [&](node_id id) { return state.is_misplaced(group.app, id); };
+  const auto& voters = group.settled_voters;
+  return std::ranges::any_of(
+             voters, [&](node_id id) { return state.is_misplaced(group.app, id, voters); }) ||
+         std::ranges::any_of(group.desired.members(), is_outside) ||
+         std::ranges::any_of(group.leaving, is_outside) ||
+         std::ranges::any_of(group.retiring, [&](const auto& r) { return is_outside(r.first); });
+}
+
+}  // namespace
 
 placement_faults::placement_faults(const placement::directory& state) : state_(&state) {
-  std::set<std::string_view> zones;
+  placement::node_list usable;
   for (const auto& [id, node] : state.nodes) {
-    if (node.has_registered() && !node.is_down() && !node.is_draining) {
-      zones.insert(node.description.zone);
-    }
+    if (node.has_registered() && !node.is_down() && !node.is_draining) usable.push_back(id);
   }
-  usable_zones_ = zones.size();
+  usable_zones_ = placement::capacity_for({.one_per_zone = true}, state, usable);
+  for (const auto& [kind, layout] : state.layouts) {
+    usable_zones_of_kinds_[kind] = placement::capacity_for({0, layout.zones, true}, state, usable);
+  }
 }
 
 std::vector<std::string_view> placement_faults::of(const placement::group_record& group) const {
@@ -31,13 +47,15 @@ std::vector<std::string_view> placement_faults::of(const placement::group_record
   std::vector<std::string_view> faults;
   // Any other group may have dropped a lost voter without a replacement.
   const auto wanted = group.is_shard()
-                          ? state_->replicas
+                          ? state_->replicas_of(group.app)
                           : std::max(voters.size(), std::min<std::size_t>(3, state_->nodes.size()));
   if (up < wanted) faults.push_back(missing_replica_fault);
   // With fewer zones, one of them must hold a majority.
-  if (usable_zones_ >= 3 && 2 * most_in_a_zone > voters.size()) {
+  const auto* zones = placement::lookup(usable_zones_of_kinds_, group.app);
+  if ((zones != nullptr ? *zones : usable_zones_) >= 3 && 2 * most_in_a_zone > voters.size()) {
     faults.push_back(zone_majority_fault);
   }
+  if (has_misplaced_replica(*state_, group)) faults.push_back(misplaced_fault);
   return faults;
 }
 

@@ -4,6 +4,8 @@
 
 #include <array>
 #include <cstddef>
+#include <map>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -15,7 +17,9 @@ namespace troupe::health {
 /// These appear in JSON and as metric labels.
 inline constexpr std::string_view missing_replica_fault = "missing_replica";
 inline constexpr std::string_view zone_majority_fault = "zone_majority";
-inline constexpr std::array placement_fault_names{missing_replica_fault, zone_majority_fault};
+inline constexpr std::string_view misplaced_fault = "misplaced";
+inline constexpr std::array placement_fault_names{missing_replica_fault, zone_majority_fault,
+                                                  misplaced_fault};
 
 /// Refers to the directory, which must outlive it.
 class placement_faults {
@@ -28,6 +32,7 @@ class placement_faults {
  private:
   const placement::directory* state_;
   std::size_t usable_zones_ = 0;
+  std::map<std::string, std::size_t> usable_zones_of_kinds_;  ///< those with a layout
 };
 
 placed_app placed_app_of(const placement::directory& state, const placement::app_record& app);

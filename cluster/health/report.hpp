@@ -221,6 +221,7 @@ struct placed_group {
 
   bool has_missing_replica = false;
   bool has_zone_majority = false;
+  bool is_misplaced = false;
   bool is_moving = false;
   std::uint64_t move_age_ms = 0;
   std::vector<node_id> move_targets{};

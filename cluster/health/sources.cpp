@@ -50,6 +50,7 @@ placed_group placed_group_of(const placement::group_record& group, const placeme
                       .possible_voters = group.possible_voters,
                       .has_missing_replica = std::ranges::count(found, missing_replica_fault) > 0,
                       .has_zone_majority = std::ranges::count(found, zone_majority_fault) > 0,
+                      .is_misplaced = std::ranges::count(found, misplaced_fault) > 0,
                       .is_moving = group.move.has_value(),
                       .move_age_ms = move_age_ms(group, now_ms)};
   for (const auto id : group.desired.voters) {

@@ -55,6 +55,10 @@ phrase phrase_of(rejection_code code) {
       return {"target_draining", "NODE is draining and cannot take GROUP"};
     case rejection_code::target_retiring:
       return {"target_retiring", "NODE is still deleting its earlier replica of GROUP; try again"};
+    case rejection_code::target_misplaced:
+      return {"target_misplaced",
+              "NODE cannot take GROUP: its kind must stay in other zones, or has one replica per "
+              "zone"};
     case rejection_code::nothing_to_repair:
       return {"nothing_to_repair", "the move repairs nothing in GROUP"};
     case rejection_code::half_down:
@@ -108,6 +112,10 @@ phrase phrase_of(wait_reason reason) {
       return {"cooldown", "the group was moved within the last 30 minutes"};
     case wait_reason::no_spare_node:
       return {"no_spare_node", "no other node can take the replica; add a node"};
+    case wait_reason::no_node_in_zones:
+      return {"no_node_in_zones",
+              "no other node is in a zone that the kind allows; start or add a node there, or "
+              "change the zones with `troupectl placement kind`"};
     case wait_reason::unsupported_version:
       return {"unsupported_version",
               "no other node can run the app's active version; deploy the app on more nodes"};
@@ -138,6 +146,8 @@ phrase phrase_of(move_reason reason) {
       return {"load", "it evens out the load of the nodes"};
     case move_reason::missing_voter:
       return {"missing_voter", "the group has fewer than three voters"};
+    case move_reason::misplaced:
+      return {"misplaced", "a replica is in a zone that its kind does not allow"};
   }
   return {};
 }

@@ -33,6 +33,8 @@ constexpr int favored_steps_max = 8;
 constexpr int timeouts_per_report = 5;
 constexpr std::chrono::seconds between_summaries{10};
 
+using codec::catalog_action;
+
 struct change_waiter {
   clock::time_point deadline;
   promise_ptr done;
@@ -41,14 +43,15 @@ struct change_waiter {
 
 /// Equal requests that came before it began share one change.
 struct group_change {
-  bool is_removal = false;
-  raft::group_id only{};  ///< of a removal by exact name
+  codec::catalog_request asked;
   std::vector<change_waiter> waiters{};
   int steps = 0;             ///< that have begun
   bool may_be_made = false;  ///< a proposal was sent, or the directory shows the change
   bool was_created = false;  ///< if it is then removed, this change must not bring it back
   raft::group_id removing{};
   std::string obstacle = "other changes are ahead of it";
+
+  [[nodiscard]] bool is(catalog_action action) const { return asked.action == action; }
 };
 
 bool expects_kind(const cluster_parts& node, std::string_view kind) {
@@ -60,6 +63,11 @@ error removed_meanwhile(const std::string& group) {
   return {error_code::unknown_group, "group '" + group + "' was removed meanwhile", {}};
 }
 
+const char* activity_of(const group_change& change) {
+  if (change.is(catalog_action::place)) return "placing kind '";
+  return change.is(catalog_action::remove) ? "removing group '" : "creating group '";
+}
+
 /// The response to `create` and `find`, from this node's view of the directory.
 result identify(const cluster_parts& node, const std::string& group) {
   raft::expected<std::string, error> found = std::string();
@@ -69,8 +77,9 @@ result identify(const cluster_parts& node, const std::string& group) {
 }
 
 /// Code ok unless the cluster needs an upgrade.
-error check_level_for_kinds(const node_facts& facts) {
-  auto why = check_level(facts, codec::feature::kinds, "a kind");
+error check_level_for_kinds(const node_facts& facts, bool is_placing = false) {
+  auto why = is_placing ? check_level(facts, codec::feature::kind_layouts, "placing a kind")
+                        : check_level(facts, codec::feature::kinds, "a kind");
   return why.code == error_code::refused ? why : error{};
 }
 
@@ -78,9 +87,7 @@ error check_level_for_kinds(const node_facts& facts) {
 
 struct group_changer::events {
   struct request {
-    std::string group;
-    bool is_removal = false;
-    raft::group_id only;
+    codec::catalog_request asked;
     change_waiter waiter;
   };
   /// What a change was waiting for has ended. Unless it `is_final`, the change asks for a new step.
@@ -96,8 +103,8 @@ struct group_changer::events {
   std::optional<placement::cluster_reports> reports;
 };
 
-/// The state of the loop. A name with changes is in exactly one place: `ready_`, `paused_`,
-/// `reading_`, or a request in flight that ends with events::progress.
+/// The state of the loop. A group with changes, or a kind that is being placed, is in exactly one
+/// place: `ready_`, `paused_`, `reading_`, or a request in flight that ends with events::progress.
 class group_changer::changes {
  public:
   explicit changes(const group_changer& owner)
@@ -134,11 +141,11 @@ class group_changer::changes {
   // ---- beginning and ending ---------------------------------------------------------------------
 
   void add(events::request request) {
-    auto& queue = by_group_[request.group];
-    if (queue.empty()) ready_.push_back(request.group);
-    if (queue.empty() || queue.back().steps > 0 || queue.back().is_removal != request.is_removal ||
-        queue.back().only != request.only) {
-      queue.push_back({request.is_removal, request.only});
+    const std::string name(codec::split_exact_name(request.asked.name).name);
+    auto& queue = by_group_[name];
+    if (queue.empty()) ready_.push_back(name);
+    if (queue.empty() || queue.back().steps > 0 || queue.back().asked != request.asked) {
+      queue.push_back({std::move(request.asked)});
     }
     expiry_at_ = std::min(expiry_at_, request.waiter.deadline);
     queue.back().waiters.push_back(std::move(request.waiter));
@@ -156,7 +163,7 @@ class group_changer::changes {
     result outcome = response{};
     if (why.code != error_code::ok) {
       outcome = raft::unexpected(why);
-    } else if (!ended.is_removal) {
+    } else if (ended.is(catalog_action::create)) {
       outcome = identify(node_, group);
       if (!outcome) outcome = raft::unexpected(removed_meanwhile(group));
     }
@@ -189,8 +196,7 @@ class group_changer::changes {
         return false;
       }
       waiter.done->fail(change.may_be_made ? error_code::outcome_unknown : error_code::no_leader,
-                        (change.is_removal ? "removing group '" : "creating group '") + group +
-                            "' has timed out: " + change.obstacle);
+                        activity_of(change) + group + "' has timed out: " + change.obstacle);
       return true;
     });
   }
@@ -252,7 +258,11 @@ class group_changer::changes {
           pause(group, step.why.message);
           break;
         case group_step::action::finish:
-          change.is_removal ? removed.push_back(group) : await_leader(group, change);
+          if (change.is(catalog_action::create)) {
+            await_leader(group, change);
+          } else {
+            change.is(catalog_action::remove) ? removed.push_back(group) : end(group, {});
+          }
           break;
         case group_step::action::fail:
           end(group, step.why);
@@ -263,12 +273,19 @@ class group_changer::changes {
   }
 
   group_step next_step(const std::string& group, group_change& change) const {
-    const bool is_expected = expects_kind(node_, codec::kind_named_by(group));
+    const bool is_placing = change.is(catalog_action::place);
+    const auto kind = is_placing ? std::string_view(group) : codec::kind_named_by(group);
+    const bool is_expected = expects_kind(node_, kind);
     const auto limit = groups_limit(*node_.groups);
     group_step step;
     node_.cluster->read([&](const placement::directory& state) {
-      step = change.is_removal ? next_removal_step(state, group, change.removing, change.only)
-                               : next_creation_step(state, group, is_expected, limit);
+      if (change.is(catalog_action::remove)) {
+        const auto only = codec::split_exact_name(change.asked.name).id;
+        step = next_removal_step(state, group, change.removing, only);
+      } else {
+        step = is_placing ? next_placing_step(state, group, change.asked.layout, is_expected)
+                          : next_creation_step(state, group, is_expected, limit);
+      }
     });
     change.removing = step.removing;
     if (change.was_created && step.next != group_step::action::finish) {
@@ -281,7 +298,9 @@ class group_changer::changes {
   /// group was removed, and bring its id back.
   void propose(const std::string& group, group_change& change) {
     placement::command command = placement::remove_group{change.removing};
-    if (!change.is_removal) {
+    if (change.is(catalog_action::place)) {
+      command = placement::place_kind{group, change.asked.layout};
+    } else if (change.is(catalog_action::create)) {
       auto voters = next_voters(std::string(codec::kind_named_by(group)));
       if (!voters) return pause(group, std::move(voters).error());
       command = placement::create_group{group, {draw_group_id(), *std::move(voters)}};
@@ -303,10 +322,12 @@ class group_changer::changes {
       return pause(group, why.message);
     }
     auto& change = first_of(group);
+    if (change.is(catalog_action::place)) return resume(group);
+    const bool is_removal = change.is(catalog_action::remove);
     auto& counts = counts_[std::string(codec::kind_named_by(group))];
-    ++(change.is_removal ? counts.second : counts.first);
+    ++(is_removal ? counts.second : counts.first);
     summary_at_ = std::min(summary_at_, now_ + between_summaries);
-    change.is_removal ? resume(group) : await_leader(group, change);
+    is_removal ? resume(group) : await_leader(group, change);
   }
 
   /// An attempt is short, so that groups without a leader do not keep the others waiting.
@@ -366,7 +387,10 @@ class group_changer::changes {
     }
     auto& [obstacle, until] = obstacles_[kind];
     if (now_ < until) return raft::unexpected(obstacle);
-    auto& spare = spare_voters_[kind];
+    codec::kind_layout layout;
+    node_.cluster->read([&](const placement::directory& state) { layout = state.layout_of(kind); });
+    auto& [placed_by, spare] = spare_voters_[kind];
+    if (std::exchange(placed_by, layout) != layout) spare.clear();
     const auto is_up = [this](raft::node_id node) { return is_connected(node); };
     if (spare.empty() || !std::ranges::all_of(spare.back(), is_up)) {
       std::erase_if(reports_.nodes, [&](const auto& node) { return !is_up(node.first); });
@@ -421,7 +445,9 @@ class group_changer::changes {
   placement::cluster_reports reports_;
   clock::time_point reports_until_;
   bool is_collecting_ = false;
-  std::map<std::string, std::vector<placement::node_list>> spare_voters_;  ///< the next is last
+  /// By kind: its layout when they were chosen, and the voters of new groups. The next is last.
+  std::map<std::string, std::pair<codec::kind_layout, std::vector<placement::node_list>>>
+      spare_voters_;
 
   std::map<std::string, std::pair<std::size_t, std::size_t>> counts_;  ///< created and removed
   clock::time_point summary_at_ = never;
@@ -461,8 +487,9 @@ void group_changer::ask(const codec::catalog_request& request, std::chrono::mill
                         completion done) const {
   static const auto stopping =
       std::make_shared<const error>(error{error_code::shutting_down, "the node is stopping", {}});
+  const bool is_placing = request.action == catalog_action::place;
   auto why = check_catalog_request(request);
-  if (why.code == error_code::ok) why = check_level_for_kinds(*node_.facts);
+  if (why.code == error_code::ok) why = check_level_for_kinds(*node_.facts, is_placing);
   if (why.code == error_code::ok && places_.use_count() > group_changes_max) {
     why = {error_code::overloaded, "a node makes at most 16,384 changes of groups at once", {}};
   }
@@ -470,18 +497,14 @@ void group_changer::ask(const codec::catalog_request& request, std::chrono::mill
   if (!codec::is_change(request.action)) return read(request, timeout, std::move(done));
   const change_waiter waiter{deadline_after(clock::now(), timeout),
                              std::make_shared<actors::promise>(std::move(done), stopping), places_};
-  const bool is_removal = request.action == codec::catalog_action::remove;
-  const auto wanted = codec::split_exact_name(request.name);
-  inbox_->post([&](events& mail) {
-    mail.added.push_back({std::string(wanted.name), is_removal, wanted.id, waiter});
-  });
+  inbox_->post([&](events& mail) { mail.added.push_back({request, waiter}); });
 }
 
 void group_changer::read(const codec::catalog_request& request, std::chrono::milliseconds timeout,
                          completion done) const {
   auto respond = [node = node_, request, done = std::move(done)](const error& why) {
     if (why.code != error_code::ok) return done(raft::unexpected(why));
-    if (request.action == codec::catalog_action::find) return done(identify(node, request.name));
+    if (request.action == catalog_action::find) return done(identify(node, request.name));
     const bool is_expected = expects_kind(node, request.name);
     raft::expected<codec::catalog_page, error> page = codec::catalog_page{};
     node.cluster->read(

@@ -1,6 +1,8 @@
 #include "cluster/planning/kind_rules.hpp"
 
 #include <algorithm>
+#include <functional>
+#include <set>
 #include <utility>
 
 #include "cluster/placement/planner/app_plan.hpp"
@@ -58,6 +60,40 @@ std::string printable_name(std::string name) {
   return name;
 }
 
+/// Empty if it is valid.
+std::string problem_of(const codec::kind_layout& layout) {
+  if (layout.replicas != 0 && layout.replicas != 3 && layout.replicas != 5) {
+    return "replicas: is " + std::to_string(layout.replicas) + "; use 3 or 5";
+  }
+  if (layout.zones.size() > codec::layout_zones_max) return "zones: has over 25 names";
+  if (std::ranges::any_of(layout.zones, &std::string::empty)) return "zones: has an empty name";
+  const auto repeated = std::ranges::adjacent_find(layout.zones, std::greater_equal{});
+  return repeated == layout.zones.end() ? "" : "zones: is not sorted";
+}
+
+/// Empty if the nodes can meet the layout.
+std::string obstacle_to(const codec::kind_layout& layout, const placement::directory& state) {
+  placement::node_list nodes;
+  std::set<std::string> zones;
+  for (const auto& [id, node] : state.nodes) {
+    nodes.push_back(id);
+    if (!node.description.zone.empty()) zones.insert(node.description.zone);
+  }
+  for (const auto& zone : layout.zones) {
+    if (zones.contains(zone)) continue;
+    std::string known;
+    for (const auto& each : zones) known += (known.empty() ? "" : ", ") + printable_name(each);
+    return "no node is in zone '" + printable_name(zone) + "'; " +
+           (zones.empty() ? "start the nodes with --zone" : "the zones are " + known);
+  }
+  const auto replicas = layout.replicas != 0 ? layout.replicas : state.replicas;
+  const auto capacity = placement::capacity_for(layout, state, nodes);
+  if (capacity >= replicas || layout == codec::kind_layout{}) return {};
+  return std::to_string(replicas) + " replicas need as many " +
+         (layout.one_per_zone ? "zones" : "nodes") + ", but it would have " +
+         std::to_string(capacity);
+}
+
 }  // namespace
 
 error check_catalog_request(const codec::catalog_request& request) {
@@ -65,7 +101,8 @@ error check_catalog_request(const codec::catalog_request& request) {
     return error{error_code::invalid_argument, std::move(why), {}};
   };
   const auto quoted = "'" + printable_name(request.name) + "'";
-  if (request.action != codec::catalog_action::list) {
+  const bool is_placing = request.action == codec::catalog_action::place;
+  if (request.action != codec::catalog_action::list && !is_placing) {
     const auto [name, id] = codec::split_exact_name(request.name);
     if (!id.is_none() && request.action == codec::catalog_action::create) {
       return invalid(quoted + " has an ID, but the cluster chooses that of a new group");
@@ -75,6 +112,10 @@ error check_catalog_request(const codec::catalog_request& request) {
                    " is not KIND:KEY with a key of 1 to 128 letters, digits, '.', '_' or '-'");
   }
   if (!codec::is_valid_kind(request.name)) return invalid(quoted + " is not the name of a kind");
+  if (is_placing) {
+    auto problem = problem_of(request.layout);
+    return problem.empty() ? error{} : invalid(std::move(problem));
+  }
   if (request.limit == 0 || request.limit > codec::catalog_page_max) {
     return invalid("limit: is " + std::to_string(request.limit) + "; use 1 to 10,000");
   }
@@ -120,6 +161,23 @@ group_step next_removal_step(const placement::directory& state, const std::strin
     return waiting_step(why_closing(*closing), removing);
   }
   return {group_step::action::finish, {}, removing};
+}
+
+group_step next_placing_step(const placement::directory& state, const std::string& kind,
+                             const codec::kind_layout& layout, bool is_expected) {
+  if (!state.is_kind(kind)) return without_kind(state, kind, is_expected);
+  if (state.layout_of(kind) == layout) return {group_step::action::finish};
+  const bool is_disabled = state.mode == placement::placement_mode::disabled;
+  const auto obstacle =
+      is_disabled
+          ? placement::describe({placement::rejection_code::placement_disabled, {}, {}}, state)
+          : obstacle_to(layout, state);
+  if (obstacle.empty()) return {group_step::action::propose};
+  for (const auto& [id, node] : state.nodes) {
+    if (is_disabled || node.has_registered()) continue;
+    return waiting_step(obstacle + ", and node " + to_string(id) + " has not started yet");
+  }
+  return failed_step(error_code::refused, "kind '" + kind + "' cannot be placed: " + obstacle);
 }
 
 raft::expected<std::string, error> exact_name_in(const placement::directory& state,

@@ -1,5 +1,5 @@
-// kind_rules: the next step in creating or removing a group of a kind, and the list of a kind's
-// groups. Pure: independent of when the directory is read. See docs/internals/placement.md.
+// kind_rules: the next step in creating, removing or placing the groups of a kind, and their list.
+// Pure: independent of when the directory is read. See docs/internals/placement.md.
 #pragma once
 
 #include <cstdint>
@@ -17,7 +17,7 @@ error check_catalog_request(const codec::catalog_request& request);
 
 struct group_step {
   enum class action : std::uint8_t {
-    propose,  ///< create_group or remove_group, and then ask again
+    propose,  ///< create_group, remove_group or place_kind, and then ask again
     wait,     ///< ask again later; `why` is for the case that the caller gives up
     finish,   ///< the directory shows what was asked for
     fail
@@ -38,6 +38,10 @@ group_step next_creation_step(const placement::directory& state, const std::stri
 /// given.
 group_step next_removal_step(const placement::directory& state, const std::string& group,
                              raft::group_id removing, raft::group_id only = {});
+
+/// Fails if the cluster's nodes could not meet the layout even if all were up.
+group_step next_placing_step(const placement::directory& state, const std::string& kind,
+                             const codec::kind_layout& layout, bool is_expected);
 
 /// The exact name of the kind's group that has this name or exact name. Error: unknown_group.
 raft::expected<std::string, error> exact_name_in(const placement::directory& state,

@@ -5,8 +5,8 @@
 
 #include "actors/callback.hpp"
 #include "actors/deadline.hpp"
-#include "groups/time/clock_exchange.hpp"
 #include "durable/shard/handlers/admission.hpp"
+#include "groups/time/clock_exchange.hpp"
 
 namespace troupe::durable {
 namespace {

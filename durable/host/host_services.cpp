@@ -8,8 +8,9 @@ namespace troupe::durable {
 
 host_services host_services::of(node& on) {
   const auto& parts = on.inside();
-  return {parts.facts,   parts.others,                parts.backend, parts.groups,
-          parts.cluster, parts.options.client_memory, parts.time};
+  return {parts.facts,  parts.others,  parts.backend,
+          parts.groups, parts.cluster, parts.options.client_memory,
+          parts.time};
 }
 
 void host_services::propose(const std::string& group, raft::bytes command,

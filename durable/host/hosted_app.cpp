@@ -20,11 +20,11 @@
 #include "durable/encoding/start_signal.hpp"
 #include "durable/host/app_replica.hpp"
 #include "durable/host/client_list.hpp"
-#include "groups/time/clock_exchange.hpp"
 #include "durable/host/worker_host.hpp"
 #include "durable/shard/storage/restore_mark.hpp"
 #include "durable/turns.hpp"
 #include "groups/processing/processor_host.hpp"
+#include "groups/time/clock_exchange.hpp"
 #include "node/node_internals.hpp"
 #include "troupe/app.hpp"
 
@@ -269,7 +269,8 @@ bool app_on_node::knows_schema(std::uint32_t shard) const {
   if (app_->has_workers) {
     // Its version can change at any time.
     const auto local = serving(shard, groups::group_entry::service::local_reads);
-    return (local && local->stored_schema()) || groups::read_local_time().monotonic_ms < refetch_ms_;
+    return (local && local->stored_schema()) ||
+           groups::read_local_time().monotonic_ms < refetch_ms_;
   }
   if (app_->oldest_version == app_->version) return true;
   const auto fetched = slots_.at(shard).fetched.load();
@@ -396,15 +397,16 @@ void app_on_node::send_to_owner(std::uint32_t shard, const actor_address* actor,
     }
     return send(shard, options, std::move(done));
   }
-  fetch_schema(shard, options.timeout,
-               [self = shared_from_this(), actor = *actor, rest = options, done = std::move(done),
-                send = std::move(send),
-                start_ms = groups::read_local_time().monotonic_ms](const error& why) mutable {
-                 if (why.code != error_code::ok) return done(raft::unexpected(why));
-                 const std::chrono::milliseconds used(groups::read_local_time().monotonic_ms - start_ms);
-                 rest.timeout = std::max(rest.timeout - used, std::chrono::milliseconds{1});
-                 send(self->shard_of(actor), rest, std::move(done));
-               });
+  fetch_schema(
+      shard, options.timeout,
+      [self = shared_from_this(), actor = *actor, rest = options, done = std::move(done),
+       send = std::move(send),
+       start_ms = groups::read_local_time().monotonic_ms](const error& why) mutable {
+        if (why.code != error_code::ok) return done(raft::unexpected(why));
+        const std::chrono::milliseconds used(groups::read_local_time().monotonic_ms - start_ms);
+        rest.timeout = std::max(rest.timeout - used, std::chrono::milliseconds{1});
+        send(self->shard_of(actor), rest, std::move(done));
+      });
 }
 
 void app_on_node::propose(std::uint32_t shard, const shard_command& command,

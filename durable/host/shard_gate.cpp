@@ -9,8 +9,8 @@
 #include "cluster/directory/level_check.hpp"
 #include "codec/feature.hpp"
 #include "codec/group_name.hpp"
-#include "groups/time/clock_exchange.hpp"
 #include "durable/host/hosted_app.hpp"
+#include "groups/time/clock_exchange.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -283,7 +283,8 @@ std::uint64_t shard_gate::drive(const replica_view& replica, std::uint64_t now_m
   // A new active version sends no notice. Only the first schema is urgent.
   due_ms_ = may_upgrade ? 0 : wake_ms;
   const bool is_new = may_upgrade && replica.status->schema_version == 0;
-  return std::min(wake_ms - std::min(wake_ms, now_ms), is_new ? groups::node_clock::recheck_ms : never_ms);
+  return std::min(wake_ms - std::min(wake_ms, now_ms),
+                  is_new ? groups::node_clock::recheck_ms : never_ms);
 }
 
 leader_services shard_gate::services_for_leader() {

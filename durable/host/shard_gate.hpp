@@ -14,10 +14,10 @@
 #include "durable/host/effect_pool.hpp"
 #include "durable/host/host_services.hpp"
 #include "durable/host/leader_work.hpp"
-#include "groups/time/node_clock.hpp"
-#include "groups/time/voter_clocks.hpp"
 #include "durable/host/waiting_polls.hpp"
 #include "groups/request_gate.hpp"
+#include "groups/time/node_clock.hpp"
+#include "groups/time/voter_clocks.hpp"
 
 namespace troupe::durable {
 

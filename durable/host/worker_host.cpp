@@ -9,8 +9,8 @@
 #include "actors/logging.hpp"
 #include "codec/feature.hpp"
 #include "codec/group_name.hpp"
-#include "groups/time/clock_exchange.hpp"
 #include "durable/protocol_fields.hpp"
+#include "groups/time/clock_exchange.hpp"
 
 namespace troupe::durable {
 namespace {

@@ -10,10 +10,10 @@
 #include <memory>
 #include <optional>
 
-#include "groups/time/cluster_clock.hpp"
 #include "durable/testing/simulated_disk.hpp"
 #include "durable/testing/simulated_driver.hpp"
 #include "durable/testing/simulated_replica.hpp"
+#include "groups/time/cluster_clock.hpp"
 #include "raft/core.hpp"
 
 namespace troupe::durable {

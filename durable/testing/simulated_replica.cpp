@@ -110,9 +110,8 @@ void simulated_replica::apply_batch(std::span<const raft::entry_ptr> committed,
         cluster_.hooks() != nullptr && !cluster_.comparison(index_).has_run(e->index);
     written_rows rows;
     recording_batch recorded(*write, is_observed ? &rows : nullptr);
-    auto replied = actors::apply_command(entry, *write, [&](const command& c, state_batch&) {
-      return calls_.apply(c, recorded);
-    });
+    auto replied = actors::apply_command(
+        entry, *write, [&](const command& c, state_batch&) { return calls_.apply(c, recorded); });
     if (const auto held = write->read_status(); !held.ok()) {
       cluster_.fail("node " + std::to_string(node_) + " cannot apply " + held.message());
     }

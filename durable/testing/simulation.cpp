@@ -61,6 +61,12 @@ durable::simulated_program program_after(const durable::simulated_program& previ
   return program;
 }
 
+kind_definition kind_of(const processor_factory& make, const std::string& group) {
+  kind_definition kind{std::string(codec::kind_named_by(group))};
+  if (make) kind.make = [make](const group_context& made) { return make(made.name); };
+  return kind;
+}
+
 }  // namespace
 
 simulation::simulation(const app& tested, const simulation_options& options)
@@ -93,14 +99,21 @@ simulation::simulation(std::function<std::shared_ptr<processor>()> make,
 
 simulation::simulation(const processor_factory& make, const std::string& group,
                        const simulation_options& options)
+    : simulation(kind_of(make, group), group, options) {}
+
+simulation::simulation(const kind_definition& kind, const std::string& group,
+                       const simulation_options& options)
     : test_cluster(options.nodes, options.zones, options.replicas, options.seed),
       options_(options) {
   if (codec::kind_named_by(group).empty()) fail("'" + group + "' is not KIND:KEY");
-  const auto sample = make ? make(group) : nullptr;
-  if (!sample || sample == make(group)) fail("`make` must return a new processor each time");
-  create_cluster(group, {nullptr, [make, group](const auto& /*on_commit*/, auto /*index*/) {
-                           return make(group);
-                         }});
+  if (codec::kind_named_by(group) != kind.name) fail("'" + group + "' is not of kind " + kind.name);
+  const auto make = [this, factory = kind.make, group] {
+    return factory({{group, raft::group_id{1}}, shard_group(0)});
+  };
+  create_cluster(group,
+                 {nullptr, [make](const auto& /*on_commit*/, auto /*index*/) { return make(); }});
+  const auto sample = kind.make ? make() : nullptr;
+  if (!sample || sample == make()) fail("`make` must return a new processor each time");
   start_all();
 }
 
@@ -223,8 +236,7 @@ simulation::backup_ptr simulation::try_backup() {
     if (!has_channels) return saved;
     source.query(
         raft::bytes(durable::encode(durable::channels_query{})),
-        {.consistency = consistency::local},
-        [&](const result& read) {
+        {.consistency = consistency::local}, [&](const result& read) {
           channels.push_back(
               durable::decode_reply<durable::channels_reply>(read.value().data.view()).value());
         });

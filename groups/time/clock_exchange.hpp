@@ -4,8 +4,8 @@
 
 #include <memory>
 
-#include "groups/time/voter_clocks.hpp"
 #include "groups/tables/neighbours.hpp"
+#include "groups/time/voter_clocks.hpp"
 
 namespace troupe::groups {
 

@@ -40,8 +40,8 @@ class node_clock : public std::enable_shared_from_this<node_clock> {
   void keep_time();
   /// That time; 0 while it is unknown.
   [[nodiscard]] std::uint64_t cluster_time_ms();
-  /// Calls `wake` once, like a tick, when that time has reached `time_ms`. Replaces the subscriber's
-  /// deadline; 0 only removes it.
+  /// Calls `wake` once, like a tick, when that time has reached `time_ms`. Replaces the
+  /// subscriber's deadline; 0 only removes it.
   void wake_at(const void* who, std::uint64_t time_ms, std::function<void()> wake);
 
  private:

@@ -36,6 +36,9 @@ error check_catalog_access(const account_table& accounts, std::string_view user,
                            const codec::request& r) {
   const auto asked = codec::decode_catalog_request(r.data.view());
   if (!asked) return {error_code::invalid_argument, asked.error().what, {}};
+  if (asked->action == codec::catalog_action::place) {
+    return {error_code::refused, "authorization failed: only an administrator places a kind", {}};
+  }
   const bool reads = !codec::is_change(asked->action);
   const auto touched = resource_of_groups(asked->name);
   if (accounts.permits(user, touched, reads ? access_mode::read : access_mode::write)) return {};

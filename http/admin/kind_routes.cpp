@@ -1,5 +1,8 @@
 #include "http/admin/kind_routes.hpp"
 
+#include <algorithm>
+#include <optional>
+
 #include "codec/catalog.hpp"
 #include "http/query_string.hpp"
 #include "http/wire/json_answer.hpp"
@@ -55,6 +58,37 @@ void delete_group(const exchange_ptr& call, node& running, const std::string& gr
   running.catalog().remove_group(group, query->timeout, confirm_with(call, "removed"));
 }
 
+/// Nullopt if it has a member that is unknown or of the wrong type.
+std::optional<kind_placement> kind_placement_in(const nlohmann::json& body) {
+  if (!body.is_object()) return std::nullopt;
+  const auto is_text = [](const nlohmann::json& zone) { return zone.is_string(); };
+  kind_placement wanted;
+  for (const auto& [name, value] : body.items()) {
+    if (name == "replicas" && value.is_number_unsigned() && value <= UINT32_MAX) {
+      value.get_to(wanted.replicas);
+    } else if (name == "zones" && value.is_array() &&
+               std::all_of(value.begin(), value.end(), is_text)) {
+      value.get_to(wanted.zones);
+    } else if (name == "one_per_zone" && value.is_boolean()) {
+      value.get_to(wanted.one_per_zone);
+    } else {
+      return std::nullopt;
+    }
+  }
+  return wanted;
+}
+
+void put_kind_placement(const exchange_ptr& call, node& running, const std::string& kind) {
+  const auto query = read_query(call->request(), group_route_timeout);
+  if (!query) return call->respond(query.error());
+  const auto wanted = kind_placement_in(parse_json(call->request().body));
+  if (!wanted) {
+    return call->respond(invalid_argument(
+        R"(body: must be {"replicas":3,"zones":["fra"],"one_per_zone":false}, or part of it)"));
+  }
+  running.place_kind(kind, *wanted, query->timeout, confirm_with(call, "accepted"));
+}
+
 void list_kind(const exchange_ptr& call, node& running, const std::string& kind) {
   group_list_options options;
   const auto query = read_query(call->request(), options.timeout);
@@ -87,6 +121,7 @@ void add_kind_routes(router& routes, const std::shared_ptr<node>& running) {
   add("GET", "/admin/v1/groups/{group}/id", get_id);
   add("DELETE", "/admin/v1/groups/{group}", delete_group);
   add("GET", "/admin/v1/kinds/{kind}/groups", list_kind);
+  add("PUT", "/admin/v1/kinds/{kind}/placement", put_kind_placement);
 }
 
 }  // namespace troupe::http

@@ -101,6 +101,11 @@ json describe_placed_app(const placement::directory& state, const placement::app
            {"highest_version", placed.highest_version},
            {"blocked_by", ids_as_json(placed.blocked_by)}};
   if (app.is_kind()) out.erase("shards");
+  if (const auto* layout = lookup(state.layouts, app.name)) {
+    out["placement"] = {{"replicas", state.replicas_of(app.name)},
+                        {"zones", layout->zones},
+                        {"one_per_zone", layout->one_per_zone}};
+  }
   return out;
 }
 

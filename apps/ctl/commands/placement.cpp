@@ -6,6 +6,7 @@
 #include "apps/ctl/placement/reasons.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
+#include "http/wire/text_forms.hpp"
 #include "server/options_values.hpp"
 
 namespace troupe::apps {
@@ -20,6 +21,14 @@ struct placement_arguments {
   std::uint32_t replicas = 0;  ///< 0: unchanged
   std::string repair_after;    ///< empty: unchanged
   bool shows_all = false;
+};
+
+struct kind_arguments {
+  std::string kind;
+  std::uint32_t replicas = 0;
+  std::vector<std::string> zones;
+  bool one_per_zone = false;
+  bool resets = false;
 };
 
 struct move_arguments {
@@ -55,6 +64,16 @@ std::string settings_text(const json& placement) {
          " replicas per shard, repair after " + duration_text(placement.at("repair_after_ms"));
 }
 
+/// `wanted` has the members of the route's body.
+std::string kind_placement_text(const std::string& kind, const json& wanted) {
+  std::string zones;
+  for (const auto& zone : wanted.at("zones")) zones += (zones.empty() ? "" : ", ") + cell(zone);
+  const auto& replicas = wanted.at("replicas");
+  return "kind " + kind + ": " + (replicas == 0 ? "the usual number of" : cell(replicas)) +
+         " replicas per group, " + (zones.empty() ? "in any zone" : "only in " + zones) +
+         (wanted.at("one_per_zone") == true ? ", one per zone" : "");
+}
+
 void warn_if_stale(const json& shown) {
   if (shown.at("current") == true) return;
   std::cerr << "troupectl: warning: this node reaches no quorum of the directory, so its view may "
@@ -88,7 +107,9 @@ std::string state_of_placed_group(const json& group) {
     parts.emplace_back("changing members");
   }
   for (const auto& fault : group.at("faults")) {
-    parts.emplace_back(fault == "zone_majority" ? "one zone has a majority" : "missing a replica");
+    if (fault == "zone_majority") parts.emplace_back("one zone has a majority");
+    if (fault == "missing_replica") parts.emplace_back("missing a replica");
+    if (fault == "misplaced") parts.emplace_back("in a zone that its kind does not allow");
   }
   if (!group.at("retiring").empty()) {
     parts.push_back("deleting on " + id_list(group.at("retiring")));
@@ -123,7 +144,13 @@ outcome show_placement(session& s, const placement_arguments& given) {
   if (!shown) return raft::unexpected(shown.error());
   warn_if_stale(*shown);
   if (s.output == output_format::json) return report(s, *shown, {});
-  std::cout << settings_text(*shown) << "\n\n";
+  std::cout << settings_text(*shown) << '\n';
+  for (const auto& kind : shown->value("kinds", json::array())) {
+    if (!kind.contains("placement")) continue;
+    const auto line = kind_placement_text(cell(kind.at("name")), kind.at("placement"));
+    std::cout << printable(line) << '\n';
+  }
+  std::cout << '\n';
   print_placed_nodes(shown->at("nodes"));
   std::cout << '\n';
   print_placed_groups(shown->at("groups"), given.shows_all);
@@ -186,6 +213,20 @@ outcome resume_placement(session& s, const placement_arguments& /*given*/) {
   return change_placement(s, "resume", json::object());
 }
 
+outcome place_kind(session& s, const kind_arguments& given) {
+  if (given.resets == (given.replicas != 0 || !given.zones.empty() || given.one_per_zone)) {
+    return raft::unexpected<failure>(
+        {exit_usage, "give --replicas, --zones or --one-per-zone, or else --reset"});
+  }
+  const json body{
+      {"replicas", given.replicas}, {"zones", given.zones}, {"one_per_zone", given.one_per_zone}};
+  const auto target = "/admin/v1/kinds/" + http::percent_encode(given.kind) + "/placement";
+  const auto text = body.dump(-1, ' ', false, json::error_handler_t::replace);
+  const auto done = send_for_json(s, {"PUT", target, text, {{"Content-Type", "application/json"}}});
+  if (!done) return raft::unexpected(done.error());
+  return report(s, *done, kind_placement_text(given.kind, body));
+}
+
 outcome move_group(session& s, const move_arguments& given) {
   if (!given.cancels && given.from == 0 && given.voters.empty()) {
     return raft::unexpected<failure>({exit_usage, "give --from and --to, --voters or --cancel"});
@@ -220,6 +261,17 @@ void add_placement_commands(CLI::App& app, command& selected) {
         return ms ? std::string() : ms.error();
       });
   enable->footer("Placement cannot be disabled again. Repeat the command to change a setting.");
+  const auto [kind, wanted] = add_command(
+      *parent, "kind", "set the replicas and zones of a kind's groups", selected, place_kind);
+  kind->add_option("kind", wanted->kind, "name of the kind")->required();
+  kind->add_option("--replicas", wanted->replicas, "voters per group; by default as for shards")
+      ->check(CLI::IsMember({3, 5}));
+  kind->add_option("--zones", wanted->zones, "the only zones that may hold them: fra,ams,par")
+      ->delimiter(',');
+  kind->add_flag("--one-per-zone", wanted->one_per_zone,
+                 "no zone gets a second replica of a group, not even as a repair");
+  kind->add_flag("--reset", wanted->resets, "place the kind like any shard again");
+  kind->footer("The options replace all earlier ones of the kind. Existing groups are moved.");
   const auto [show, shown] = add_command(
       *parent, "show", "show nodes, shards and moves in progress", selected, show_placement);
   show->add_flag("--all", shown->shows_all, "list every group, even if there are over 40");

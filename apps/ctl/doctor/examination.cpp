@@ -328,6 +328,7 @@ health::placed_group placed_group_in(const json& group) {
                               .caught_up = ids_in(group, "caught_up"),
                               .has_missing_replica = has_fault("missing_replica"),
                               .has_zone_majority = has_fault("zone_majority"),
+                              .is_misplaced = has_fault("misplaced"),
                               .is_moving = move.is_object(),
                               .move_age_ms = number_in(move, "age_ms")};
   placed.possible_voters = placed.voters;

@@ -36,6 +36,7 @@ outcome apply(directory& state, const entry_stamp& entry, const report_started& 
 outcome apply(directory& state, const entry_stamp& entry, const enable_placement& asked);
 outcome apply(directory& state, const entry_stamp& entry, const set_paused& asked);
 outcome apply(directory& state, const entry_stamp& entry, const hold_groups& asked);
+outcome apply(directory& state, const entry_stamp& entry, const place_kind& asked);
 outcome apply(directory& state, const entry_stamp& entry, const move_group& asked);
 outcome apply(directory& state, const entry_stamp& entry, const cancel_move& asked);
 outcome apply(directory& state, const entry_stamp& entry, const report_converged& asked);

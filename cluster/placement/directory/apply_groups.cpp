@@ -59,6 +59,10 @@ outcome check_worker_app(const directory& state, const create_app& asked) {
 
 /// While placement is disabled, the voters are not chosen, so a majority of them is enough.
 outcome check_hosts(const directory& state, const app_record& app, const new_group& shard) {
+  for (const node_id id : shard.voters) {
+    if (!state.is_misplaced(app.name, id, shard.voters)) continue;
+    return reject(rejection_code::target_misplaced, id, shard.id);
+  }
   auto unable = shard.voters;
   std::erase_if(unable, [&](node_id id) { return state.nodes.at(id).can_host(app); });
   const bool is_disabled = state.mode == placement_mode::disabled;
@@ -206,6 +210,7 @@ outcome apply(directory& state, const entry_stamp& entry, const remove_app& aske
   for (const group_id id : shards) replace_with_tombstone(state, id, entry.position);
   state.apps.erase(asked.name);
   state.reshardings.erase(asked.name);
+  state.layouts.erase(asked.name);
   return {};
 }
 

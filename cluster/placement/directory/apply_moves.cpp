@@ -37,9 +37,10 @@ outcome check_target(const directory& state, const group_record& group, const no
 bool is_allowed_count(const directory& state, const group_record& group, const node_list& voters) {
   const auto before = group.desired.voters.size();
   const auto count = voters.size();
-  if (!group.is_shard() ? is_usual_voter_count(count) : count == state.replicas) return true;
+  const auto replicas = state.replicas_of(group.app);
+  if (!group.is_shard() ? is_usual_voter_count(count) : count == replicas) return true;
   // There may be too few nodes for the right count.
-  if (count >= before) return count == before || count < state.replicas;
+  if (count >= before) return count == before || count < replicas;
   return voters == without_given_up(state, group.desired.voters);
 }
 
@@ -54,6 +55,9 @@ outcome check_voters(const directory& state, const group_record& group, const no
   for (const node_id id : voters) {
     if (group.desired.is_voter(id)) continue;
     if (auto valid = check_target(state, group, state.nodes.at(id)); !valid) return valid;
+    if (state.is_misplaced(group.app, id, voters)) {
+      return reject(rejection_code::target_misplaced, id, group.id);
+    }
   }
   return {};
 }
@@ -67,6 +71,9 @@ bool repairs_something(const directory& state, const group_record& group, const 
     const auto& node = state.nodes.at(id);
     const bool is_dropped =
         !has(asked.voters, id) && (group.is_shard() || group.desired.is_voter(id));
+    if (asked.reason == move_reason::misplaced) {
+      return is_dropped && state.is_misplaced(group.app, id, group.desired.voters);
+    }
     return is_dropped && (asked.reason == move_reason::node_lost
                               ? state.is_lost(node, now_ms) || node.is_given_up()
                               : node.is_draining);
@@ -130,6 +137,19 @@ outcome apply(directory& state, const entry_stamp& /*entry*/, const hold_groups&
     return reject(rejection_code::invalid_argument);
   }
   if (!state.hold.supersedes(asked.hold)) state.hold = asked.hold;
+  return {};
+}
+
+outcome apply(directory& state, const entry_stamp& /*entry*/, const place_kind& asked) {
+  const auto& [replicas, zones, one_per_zone] = asked.layout;
+  if (state.mode == placement_mode::disabled) return reject(rejection_code::placement_disabled);
+  if (!state.is_kind(asked.kind)) return reject(rejection_code::unknown_app);
+  if ((replicas != 0 && !is_usual_voter_count(replicas)) ||
+      std::ranges::adjacent_find(zones, std::greater_equal{}) != zones.end()) {
+    return reject(rejection_code::invalid_argument);
+  }
+  state.layouts.erase(asked.kind);
+  if (asked.layout != kind_layout{}) state.layouts[asked.kind] = asked.layout;
   return {};
 }
 

@@ -201,12 +201,18 @@ struct hold_groups {
   group_hold hold;
 };
 
+/// Needs placement. Replicas that the layout forbids are then moved as a repair.
+struct place_kind {
+  std::string kind;
+  kind_layout layout;
+};
+
 /// The position of each alternative is its number in the log: only append.
-using command =
-    std::variant<register_node, remove_node, set_down, set_draining, create_app, create_group,
-                 adopt_group, activate_version, remove_app, remove_group, enable_placement,
-                 set_paused, move_group, cancel_move, report_converged, confirm_deletion,
-                 reset_after_rescue, recreate_shard, begin_resharding, report_built,
-                 cancel_resharding, report_thawed, report_started, set_members, hold_groups>;
+using command = std::variant<register_node, remove_node, set_down, set_draining, create_app,
+                             create_group, adopt_group, activate_version, remove_app, remove_group,
+                             enable_placement, set_paused, move_group, cancel_move,
+                             report_converged, confirm_deletion, reset_after_rescue, recreate_shard,
+                             begin_resharding, report_built, cancel_resharding, report_thawed,
+                             report_started, set_members, hold_groups, place_kind>;
 
 }  // namespace troupe::placement

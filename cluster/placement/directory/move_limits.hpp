@@ -16,7 +16,7 @@ inline constexpr std::uint64_t balancing_cooldown_ms = 1'800'000;
 
 constexpr bool is_repair(move_reason reason) {
   return reason == move_reason::node_lost || reason == move_reason::node_draining ||
-         reason == move_reason::missing_voter;
+         reason == move_reason::missing_voter || reason == move_reason::misplaced;
 }
 
 /// An operator's move is neither. It counts with the repairs.

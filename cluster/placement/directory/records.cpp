@@ -1,11 +1,20 @@
 #include "cluster/placement/directory/records.hpp"
 
 #include <algorithm>
+#include <set>
+#include <string_view>
 #include <utility>
 
 #include "raft/rescue.hpp"
 
 namespace troupe::placement {
+namespace {
+
+bool allows_zone(const kind_layout& layout, const std::string& zone) {
+  return layout.zones.empty() || std::ranges::binary_search(layout.zones, zone);
+}
+
+}  // namespace
 
 bool node_record::supports(const std::string& app, std::uint32_t version) const {
   const auto* range = lookup(description.supported, app);
@@ -40,6 +49,29 @@ bool directory::must_stay(group_id group, std::uint64_t now_ms) const {
 bool directory::is_kind(const std::string& name) const {
   const auto* app = lookup(apps, name);
   return app != nullptr && app->is_kind();
+}
+
+kind_layout directory::layout_of(const std::string& kind) const {
+  const auto* layout = lookup(layouts, kind);
+  return layout != nullptr ? *layout : kind_layout{};
+}
+
+std::uint32_t directory::replicas_of(const std::string& app) const {
+  const auto* layout = lookup(layouts, app);
+  return layout != nullptr && layout->replicas != 0 ? layout->replicas : replicas;
+}
+
+bool directory::is_misplaced(const std::string& app, node_id node,
+                             std::span<const node_id> voters) const {
+  const auto* layout = lookup(layouts, app);
+  const auto* own = layout != nullptr ? lookup(nodes, node) : nullptr;
+  if (own == nullptr) return false;
+  const auto shares_zone = [&](node_id id) {
+    const auto* other = id != node ? lookup(nodes, id) : nullptr;
+    return other != nullptr && other->description.zone == own->description.zone;
+  };
+  return !allows_zone(*layout, own->description.zone) ||
+         (layout->one_per_zone && std::ranges::any_of(voters, shares_zone));
 }
 
 group_class directory::class_of(const group_record& group) const {
@@ -86,6 +118,18 @@ raft::configuration directory::placement_of(const group_record& group, node_list
 
 std::uint64_t era_of(raft::term term) {
   return term.value() / raft::rescue_term_leap;
+}
+
+std::size_t capacity_for(const kind_layout& layout, const directory& state,
+                         const node_list& nodes) {
+  std::multiset<std::string_view> zones;
+  for (const node_id id : nodes) {
+    const auto& zone = state.nodes.at(id).description.zone;
+    if (allows_zone(layout, zone) && !(layout.one_per_zone && zones.contains(zone))) {
+      zones.insert(zone);
+    }
+  }
+  return zones.size();
 }
 
 bool has(std::span<const node_id> nodes, node_id node) {

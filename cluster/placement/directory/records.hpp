@@ -13,6 +13,7 @@
 
 #include "codec/generation.hpp"
 #include "codec/group_name.hpp"
+#include "codec/kind_layout.hpp"
 #include "raft/configuration.hpp"
 #include "raft/types.hpp"
 #include "raft/vote_guard.hpp"
@@ -38,6 +39,7 @@ inline constexpr const char* worker_host_name = "#workers";
 
 using codec::directory_group;
 using codec::generation;
+using codec::kind_layout;
 
 /// Both ends are included.
 struct version_range {
@@ -106,6 +108,7 @@ enum class move_reason : std::uint8_t {
   zone_spread,
   load,
   missing_voter,  ///< the group has fewer than three voters
+  misplaced,      ///< a replica is where the layout of its kind allows none
 };
 
 struct move_record {
@@ -246,6 +249,8 @@ struct directory {
   raft::configuration members{};
   /// From feature level 7. It ends with its node's disk, and when an operator resumes placement.
   group_hold hold{};
+  /// By kind; from feature level 7. Only those that restrict something.
+  std::map<std::string, kind_layout> layouts{};
 
   [[nodiscard]] bool has_members() const { return !members.voters.empty(); }
   /// Whether the group's leader has yet to report that it has reached `members`.
@@ -256,6 +261,13 @@ struct directory {
   /// Not once the node of the hold is lost: its replicas must be repaired before it can be removed.
   [[nodiscard]] bool must_stay(group_id group, std::uint64_t now_ms) const;
   [[nodiscard]] bool is_kind(const std::string& name) const;
+  [[nodiscard]] kind_layout layout_of(const std::string& kind) const;
+  /// The voters that each group of the app or kind should have.
+  [[nodiscard]] std::uint32_t replicas_of(const std::string& app) const;
+  /// Whether the layout of the kind forbids a replica on `node` beside those on `voters`, which may
+  /// include it. Always false for an app.
+  [[nodiscard]] bool is_misplaced(const std::string& app, node_id node,
+                                  std::span<const node_id> voters = {}) const;
   [[nodiscard]] group_class class_of(const group_record& group) const;
   /// When the group was removed, or a later time. None if it exists, or if this directory is too
   /// old to tell. Of a kind's group, `seen` is any generation in which it existed.
@@ -277,6 +289,9 @@ std::uint64_t era_of(raft::term term);
 constexpr bool has_passed(std::uint64_t span_ms, std::uint64_t since_ms, std::uint64_t now_ms) {
   return now_ms >= since_ms && now_ms - since_ms >= span_ms;
 }
+
+/// How many replicas of one group these nodes can hold, if `layout` applies to it.
+std::size_t capacity_for(const kind_layout& layout, const directory& state, const node_list& nodes);
 
 bool has(std::span<const node_id> nodes, node_id node);
 node_list with(node_list nodes, node_id node);

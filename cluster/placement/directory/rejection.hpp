@@ -39,6 +39,7 @@ enum class rejection_code : std::uint8_t {
   too_many_worker_shards,
   resharding_in_progress,
   stale_resharding,  ///< the command is for another attempt or phase
+  target_misplaced,  ///< the layout of the kind allows no replica on the node
 };
 
 struct rejection {

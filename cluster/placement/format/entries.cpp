@@ -88,7 +88,7 @@ void fields(auto& f, codec::is<move_group> auto& m) {
   f("group", m.group);
   f("expected", m.expected, position_rule{});
   f("voters", m.voters, node_list_rule);
-  f("reason", m.reason, up_to(move_reason::missing_voter));
+  f("reason", m.reason, up_to(move_reason::misplaced));
   f("is_small", m.is_small, trailing_rule{});
 }
 
@@ -157,8 +157,13 @@ void fields(auto& f, codec::is<hold_groups> auto& m) {
   f("number", m.hold.number);
 }
 
+void fields(auto& f, codec::is<place_kind> auto& m) {
+  f("kind", m.kind, name_rule);
+  f("layout", m.layout);
+}
+
 void fields(auto& f, codec::is<rejection> auto& m) {
-  f("code", m.code, up_to(rejection_code::stale_resharding));
+  f("code", m.code, up_to(rejection_code::target_misplaced));
   f("node", m.node);
   f("group", m.group);
 }

@@ -9,6 +9,7 @@
 
 #include "cluster/placement/directory/records.hpp"
 #include "codec/fields.hpp"
+#include "codec/kind_layout_fields.hpp"
 
 namespace troupe::placement {
 

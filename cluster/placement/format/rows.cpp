@@ -29,7 +29,7 @@ void fields(auto& f, codec::is<node_record> auto& m) {
 }
 
 void fields(auto& f, codec::is<move_record> auto& m) {
-  f("reason", m.reason, up_to(move_reason::missing_voter));
+  f("reason", m.reason, up_to(move_reason::misplaced));
   f("nodes", m.nodes, node_list_rule);
   f("started_ms", m.started_ms);
 }
@@ -171,7 +171,10 @@ class row_scope {
     add_group(asked.id);
   }
   void operator()(const activate_version& asked) { add(row_kind::app, asked.app); }
-  void operator()(const remove_app& asked) { add_app_with_shards(asked.name); }
+  void operator()(const remove_app& asked) {
+    add_app_with_shards(asked.name);
+    add(row_kind::layout, asked.name);
+  }
   void operator()(const remove_group& asked) {
     add_removal(asked.group);
     add_closing(asked.group);
@@ -186,6 +189,7 @@ class row_scope {
     add(row_kind::hold);
   }
   void operator()(const hold_groups& /*asked*/) { add(row_kind::hold); }
+  void operator()(const place_kind& asked) { add(row_kind::layout, asked.kind); }
   void operator()(const move_group& asked) { add_group(asked.group); }
   void operator()(const cancel_move& asked) { add_group(asked.group); }
   void operator()(const report_converged& asked) {
@@ -320,6 +324,8 @@ std::optional<std::string> row_at(const directory& state, std::string_view key) 
       return encode_record(lookup(state.apps, std::string(key.substr(1))));
     case row_kind::resharding:
       return encode_record(lookup(state.reshardings, std::string(key.substr(1))));
+    case row_kind::layout:
+      return encode_record(lookup(state.layouts, std::string(key.substr(1))));
     case row_kind::node:
       return encode_record(lookup(state.nodes, node_id{id_in(key)}));
     case row_kind::group:
@@ -365,6 +371,8 @@ bool load_row(directory& state, std::string_view key, std::string_view value) {
       return load_record(state.apps, std::string(key.substr(1)), value);
     case row_kind::resharding:
       return load_record(state.reshardings, std::string(key.substr(1)), value);
+    case row_kind::layout:
+      return load_record(state.layouts, std::string(key.substr(1)), value);
     case row_kind::node:
       return load_node(state, node_id{id_in(key)}, value);
     case row_kind::group:
@@ -413,6 +421,7 @@ void unload_row(directory& state, std::string_view key) {
   const auto kind = kind_of(key);
   if (kind == row_kind::app) state.apps.erase(std::string(key.substr(1)));
   if (kind == row_kind::resharding) state.reshardings.erase(std::string(key.substr(1)));
+  if (kind == row_kind::layout) state.layouts.erase(std::string(key.substr(1)));
   if (kind == row_kind::members) state.members = {};
   if (kind == row_kind::hold) state.hold = {};
   if (kind == row_kind::node) state.nodes.erase(node_id{id_in(key)});

@@ -27,6 +27,7 @@ enum class row_kind : char {
   settings = 's',
   last_removals = 'w',
   closing = 'x',
+  layout = 'z',
 };
 
 inline row_kind kind_of(std::string_view key) {

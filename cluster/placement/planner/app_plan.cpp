@@ -55,7 +55,7 @@ void plan_creation(const directory& state, const std::string& name, std::uint32_
     const auto* count = lookup(declared, id);
     (count != nullptr && *count == shard_count ? hosts : missing).push_back(id);
   }
-  if (hosts.size() < hosts_needed(state)) {
+  if (hosts.size() < hosts_needed(state, name)) {
     return wait_for(app_problem_kind::too_few_hosts, missing.empty() ? node_id{} : missing.front());
   }
   const auto versions = common_versions(state, name, hosts);
@@ -104,10 +104,10 @@ app_plan plan_apps(const directory& state) {
   return out;
 }
 
-std::size_t hosts_needed(const directory& state) {
+std::size_t hosts_needed(const directory& state, const std::string& app) {
   const auto voters = state.mode == placement_mode::disabled
                           ? default_voters(state).size()
-                          : std::min<std::size_t>(state.replicas, state.nodes.size());
+                          : std::min<std::size_t>(state.replicas_of(app), state.nodes.size());
   return voters / 2 + 1;
 }
 

@@ -44,7 +44,7 @@ struct app_plan {
 app_plan plan_apps(const directory& state);
 
 /// The fewest nodes on which an app can be created: a majority of a shard's usual voters.
-std::size_t hosts_needed(const directory& state);
+std::size_t hosts_needed(const directory& state, const std::string& app);
 
 /// The voters of new shards while placement is disabled: those of the directory's group.
 node_list default_voters(const directory& state);

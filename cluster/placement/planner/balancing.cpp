@@ -34,7 +34,7 @@ bool is_at_rest(const load_table& table, const group_load& group) {
 
 /// The same voters if no move improves the spread.
 voter_choice spread_shard(load_table& table, const group_load& shard) {
-  const auto& source = table.node(choose_source(table, shard.voters()));
+  const auto& source = table.node(choose_source(table, shard, shard.voters()));
   auto staying = without(shard.voters(), source.id());
   const auto crowd = table.in_zone_of(source, staying);
   const auto is_emptier = [&](const node_load& node) {
@@ -54,7 +54,7 @@ bool shares_a_zone(const load_table& table, const node_list& voters) {
 
 void correct_layout(load_table& table, group_load& group, plan& out) {
   const auto& record = *group.record;
-  const auto replicas = table.state().replicas;
+  const auto replicas = table.state().replicas_of(record.app);
   const bool is_resized =
       record.is_shard() && (group.voters().size() != replicas || !record.desired.learners.empty());
   if (record.is_shard() && !is_resized && !shares_a_zone(table, group.voters())) return;

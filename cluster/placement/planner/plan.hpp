@@ -20,8 +20,9 @@ enum class wait_reason : std::uint8_t {
   move_in_progress,
   move_limit,  ///< of this node
   cooldown,
-  // The next four: no node can take the replica. If several apply, the last one is given.
+  // The next five: no node can take the replica. If several apply, the last one is given.
   no_spare_node,
+  no_node_in_zones,  ///< that the layout of the kind allows
   unsupported_version,
   no_disk_space,
   target_retiring,

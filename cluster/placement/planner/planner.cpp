@@ -84,10 +84,13 @@ voter_lists place_new_groups(const directory& state, const cluster_reports& repo
   shard.load = 1;  // it is assumed to grow like the others
 
   // Repair adds the missing voters when there are nodes for them.
-  const std::size_t hosts = std::ranges::count_if(table.nodes(), [&](const node_load& node) {
-    return node.is_available() && node.record->can_host(app);
-  });
-  const auto voter_count = std::clamp<std::size_t>(hosts, hosts_needed(state), state.replicas);
+  node_list hosts;
+  for (const auto& node : table.nodes()) {
+    if (node.is_available() && node.record->can_host(app)) hosts.push_back(node.id());
+  }
+  const auto voter_count =
+      std::clamp<std::size_t>(capacity_for(state.layout_of(app.name), state, hosts),
+                              hosts_needed(state, app.name), state.replicas_of(app.name));
 
   std::vector<node_list> shards;
   while (shards.size() < count) {

@@ -38,6 +38,12 @@ std::optional<move_reason> repair_reason(const load_table& table, const group_re
   consider(group.desired.voters);
   if (group.is_shard() && !reason) consider(group.desired.learners);
   if (!reason && is_missing_voter(group)) reason = move_reason::missing_voter;
+  if (reason || !table.state().layouts.contains(group.app)) return reason;
+  for (const node_id id : group.desired.members()) {
+    if (table.state().is_misplaced(group.app, id, group.desired.voters)) {
+      return move_reason::misplaced;
+    }
+  }
   return reason;
 }
 

@@ -16,7 +16,8 @@ inline constexpr std::uint32_t transfers_per_node_max = 50;
 
 /// A move that cannot finish would occupy its nodes' limits forever.
 void cancel_stuck_moves(load_table& table, plan& out);
-/// Adds missing voters, then replaces replicas on lost nodes, then those on draining nodes.
+/// Adds missing voters, then replaces replicas on lost nodes, on draining nodes, and misplaced
+/// ones.
 void plan_repairs(load_table& table, plan& out);
 
 // balancing.cpp

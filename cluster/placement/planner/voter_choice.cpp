@@ -11,9 +11,11 @@
 namespace troupe::placement {
 namespace {
 
-std::optional<wait_reason> obstacle_of(const node_load& node, const group_load& shard) {
+std::optional<wait_reason> obstacle_of(const directory& state, const node_load& node,
+                                       const group_load& shard, const node_list& staying) {
   const auto& record = *shard.record;
   if (!node.is_available()) return wait_reason::no_spare_node;
+  if (state.is_misplaced(record.app, node.id(), staying)) return wait_reason::no_node_in_zones;
   if (!node.record->can_host(*shard.app)) return wait_reason::unsupported_version;
   if (record.retiring.contains(node.id())) return wait_reason::target_retiring;
   const bool has_replica = record.counts_on(node.id());
@@ -69,7 +71,7 @@ raft::expected<node_id, wait_reason> choose_target(load_table& table, const grou
     if (has(staying, node.id()) || has(shard.voters(), node.id())) continue;
     const auto rank = rank_of(node);
     if (best != nullptr && rank >= best_rank) continue;
-    if (const auto obstacle = obstacle_of(node, shard)) {
+    if (const auto obstacle = obstacle_of(table.state(), node, shard, staying)) {
       why_none = std::max(why_none, *obstacle);
     } else {
       best = &node;
@@ -80,18 +82,22 @@ raft::expected<node_id, wait_reason> choose_target(load_table& table, const grou
   return best->id();
 }
 
-node_id choose_source(const load_table& table, const node_list& voters) {
+node_id choose_source(const load_table& table, const group_load& shard, const node_list& voters) {
   return *std::ranges::max_element(voters, {}, [&](node_id id) {
     const auto& node = table.node(id);
-    return std::tuple{node.is_lost, node.is_draining, node.record->is_down(),
-                      table.in_zone_of(node, voters), node.load_per_weight()};
+    return std::tuple{node.is_lost,
+                      node.is_draining,
+                      table.state().is_misplaced(shard.record->app, id, voters),
+                      node.record->is_down(),
+                      table.in_zone_of(node, voters),
+                      node.load_per_weight()};
   });
 }
 
 voter_choice resized_voters(load_table& table, const group_load& shard, std::size_t count,
                             std::optional<move_reason> reason) {
   auto voters = shard.voters();
-  while (voters.size() > count) std::erase(voters, choose_source(table, voters));
+  while (voters.size() > count) std::erase(voters, choose_source(table, shard, voters));
   while (voters.size() < count) {
     const auto target = choose_target(table, shard, voters, reason);
     if (!target) return raft::unexpected{target.error()};
@@ -118,11 +124,14 @@ namespace {
 
 voter_choice repaired_shard(load_table& table, const group_load& group, move_reason reason) {
   if (reason == move_reason::missing_voter) return resized_voters(table, group, 3, reason);
-  const auto replicas = table.state().replicas;
+  const auto& app = group.record->app;
+  const auto replicas = table.state().replicas_of(app);
   if (group.voters().size() > replicas) return resized_voters(table, group, replicas, reason);
-  const node_id source = choose_source(table, group.voters());
-  // Only a learner is affected, and any move of a shard drops its learners.
-  if (!table.node(source).must_be_vacated()) return group.voters();
+  const node_id source = choose_source(table, group, group.voters());
+  const bool must_go = table.node(source).must_be_vacated() ||
+                       table.state().is_misplaced(app, source, group.voters());
+  // Otherwise only a learner is affected, and any move of a shard drops its learners.
+  if (!must_go) return group.voters();
   auto staying = without(group.voters(), source);
   const auto target = choose_target(table, group, staying, reason);
   if (!target) return raft::unexpected{target.error()};

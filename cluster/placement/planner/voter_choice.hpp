@@ -18,9 +18,9 @@ raft::expected<node_id, wait_reason> choose_target(load_table& table, const grou
                                                    const node_list& staying,
                                                    std::optional<move_reason> reason);
 
-/// The voter that a shard should give up first: one on a lost, draining or down node, or else the
-/// most loaded one in the most crowded zone.
-node_id choose_source(const load_table& table, const node_list& voters);
+/// The voter that a shard should give up first: one on a lost or draining node, a misplaced one,
+/// one that is down, or else the most loaded one in the most crowded zone.
+node_id choose_source(const load_table& table, const group_load& shard, const node_list& voters);
 
 /// The shard's desired voters, with the best targets added or the best sources removed.
 voter_choice resized_voters(load_table& table, const group_load& shard, std::size_t count,
@@ -30,7 +30,7 @@ voter_choice resized_voters(load_table& table, const group_load& shard, std::siz
 /// would give one of three zones a majority. Current voters are preferred.
 voter_choice spread_voters(const load_table& table, const group_load& group);
 
-/// The next voters of a group that has a member on a lost or draining node, or too few voters. A
+/// The next voters of a group that has a lost, draining or misplaced member, or too few voters. A
 /// shard replaces one voter at a time. A node that is given up is dropped even if no other can take
 /// its place.
 voter_choice repaired_voters(load_table& table, const group_load& group, move_reason reason);
