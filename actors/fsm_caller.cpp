@@ -122,8 +122,8 @@ void ask_processor(caller_state& state, std::vector<waiting_query> queries) {
   for (auto& query : queries) {
     query.done->if_dropped(lost);
     if (!query.after) continue;
-    auto add_index = [data = state.data, done = query.done](result r) {
-      if (r && r->index.is_none()) r->index = data->applied();
+    auto add_index = [at_least = state.applied, done = query.done](result r) {
+      if (r && r->index.is_none()) r->index = at_least;
       done->answer(std::move(r));
     };
     query.done = std::make_shared<promise>(std::move(add_index), lost);
@@ -320,6 +320,7 @@ void apply_without_processor(self_pointer self) {
 void pass_over_queued(self_pointer self) {
   auto& state = self->state;
   state.last_late = {};
+  std::erase_if(state.queries, [](const auto& one) { return one.second.after.has_value(); });
   auto unknown = reply::refused("the replica on this node has stopped applying; others may not");
   unknown.code = error_code::outcome_unknown;
   send_urgent(state.options.member, applied{state.queued.back()->last(), {}});
@@ -407,7 +408,8 @@ void expire(self_pointer self) {
     }
     const bool is_unchanged = query.after && *query.after >= state.applied;
     query.done->fail(error_code::read_timed_out,
-                     is_unchanged ? "the state has not passed index " + to_string(*query.after)
+                     is_unchanged ? "the state is at index " + to_string(state.applied) +
+                                        ", and has not passed " + to_string(*query.after)
                                   : "the replica did not catch up in time");
     return true;
   });
@@ -452,6 +454,7 @@ void take_queries(self_pointer self, serve_queries& ready) {
       due.push_back(std::move(q));
       continue;
     }
+    q.needs_leader = q.after && !ready.index.is_none();
     sweep_by(self, needed <= state.applied ? now : q.deadline, idle_sweep_interval_max);
     state.queries.emplace(needed, std::move(q));
   }
@@ -480,6 +483,8 @@ fsm_caller_actor::behavior_type make_caller(self_pointer self, fsm_caller_option
         auto& state = self->state;
         state.elected = l.state.is_leader ? std::optional(l) : std::nullopt;
         if (!l.state.is_leader) send(state.options.processor, l);
+        // This replica may be cut off. A query that is dropped is sent again, perhaps to another.
+        std::erase_if(state.queries, [](const auto& one) { return one.second.needs_leader; });
         announce_election(state);
         state.is_leader = l.state.is_leader;
         apply_next(self);

@@ -289,8 +289,9 @@ struct waiting_query {
   clock::time_point deadline;
   promise_ptr done;
   /// See query_options::after. The wait is over when a processor gets the query. A response without
-  /// an index gets the one that is applied when `done` is completed.
+  /// an index gets the one that was applied then, which its state must have passed.
   std::optional<raft::log_index> after{};
+  bool needs_leader = false;  ///< only for the FSM caller: a linearizable query with `after`
 };
 
 /// Queries that may be answered once `index` is applied; index none: at once.

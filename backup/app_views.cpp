@@ -235,6 +235,7 @@ std::vector<codec::backup_app> app_views::apps() const {
       for (const auto& [name, app] : state.apps) {
         all.push_back(
             {name, app.shard_count, app.is_kind() ? app.active_version : 0, app.has_workers()});
+        all.back().has_zones = !state.layout_of(name).zones.empty();
       }
     });
   }

@@ -36,6 +36,7 @@ backup_survey survey_for_backup(node& on, const placement::directory& state) {
   for (const auto& [name, app] : state.apps) {
     survey.apps.push_back(
         {name, app.shard_count, app.is_kind() ? app.active_version : 0, app.has_workers()});
+    survey.apps.back().has_zones = !state.layout_of(name).zones.empty();
     const auto runs = [&record = app](const auto& node) { return node.has_app(record); };
     if (!is_on_some_node(runs)) survey.unregistered.insert(name);
   }

@@ -20,8 +20,8 @@ raft::configuration without_lost(const placement::directory& state,
   return left;
 }
 
-/// The planner corrects zones and load later. `turn` spreads several shards meanwhile. A kind
-/// leaves its zones only if they have no node left, because the rescue could not finish otherwise.
+/// The planner corrects zones and load later. `turn` spreads several shards meanwhile. If a kind's
+/// zones have no node left, the voter is one that the directory rejects with that cause.
 node_list voters_of_recreated(const placement::directory& state, const std::string& app,
                               const node_list& reached, std::size_t turn) {
   node_list able;

@@ -52,6 +52,11 @@ std::string objection_to_app(const placement::directory& cluster, const placemen
     return std::string("is a kind only in ") + (app.is_kind() ? "this cluster" : "the backup") +
            ": use another cluster, or choose other groups with --group";
   }
+  // This cluster's zones may have other names, so only an operator can choose them.
+  if (saved.has_zones && cluster.layout_of(app.name).zones.empty()) {
+    return "had to stay in certain zones when it was saved: first run troupectl placement kind " +
+           app.name + " --zones, with those of this cluster that may hold it";
+  }
   if (app.is_kind()) return objection_to_version(cluster, app.name, saved.version);
   if (cluster.is_resharding(app.name)) return "is being resharded: wait until that has ended";
   // An earlier troupectl saves a worker app without its mark, and records no level.

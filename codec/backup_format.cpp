@@ -185,7 +185,8 @@ std::string backup_writer::begin(const backup_head& head) {
     add_number(body, app.shard_count);
     add_number(body, app.version);
     const bool flag = app.is_kind() ? app.is_partial : app.has_workers;
-    if (version >= 3) add_number(body, static_cast<std::uint8_t>(flag));
+    const int flags = (flag ? 1 : 0) + (app.has_zones ? 2 : 0);
+    if (version >= 3) add_number(body, static_cast<std::uint8_t>(flags));
   }
   if (version >= 3) add_number(body, head.level);
   std::string out(backup_magic);
@@ -296,8 +297,9 @@ backup_reader::understood<backup_head> backup_reader::begin() {
   for (std::uint32_t i = 0; fields.ok() && i < std::min(apps, backup_groups_max); ++i) {
     backup_app app{std::string(fields.text()), fields.number<std::uint32_t>(),
                    fields.number<std::uint32_t>()};
-    const bool flag = version >= 3 && fields.number<std::uint8_t>() != 0;
-    (app.is_kind() ? app.is_partial : app.has_workers) = flag;
+    const unsigned flags = version >= 3 ? fields.number<std::uint8_t>() : 0;
+    (app.is_kind() ? app.is_partial : app.has_workers) = (flags & 1U) != 0;
+    app.has_zones = app.is_kind() && (flags & 2U) != 0;
     head_.apps.push_back(std::move(app));
   }
   if (version >= 3) head_.level = fields.number<std::uint32_t>();

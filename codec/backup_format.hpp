@@ -31,6 +31,7 @@ struct backup_app {
   std::uint32_t version = 0;  ///< the highest that is active in a shard; 0 with only one shard
   bool has_workers = false;   ///< only in a backup with a `level`
   bool is_partial = false;    ///< of a kind: only some of its groups were selected
+  bool has_zones = false;     ///< of a kind: it had to stay in certain zones; from level 7
 
   [[nodiscard]] bool is_kind() const { return shard_count == 0; }
   friend bool operator==(const backup_app&, const backup_app&) = default;

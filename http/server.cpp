@@ -91,7 +91,7 @@ class server::core {
     add_token_routes(shared_->routes, view, access_, now_ms);
     add_key_value_routes(shared_->routes, view, *door);
     add_admin_routes(shared_->routes, view, parts.directory);
-    add_call_routes(shared_->routes, view, parts.forms, parts.directory);
+    add_call_routes(shared_->routes, view, *door, parts.forms, parts.directory);
     add_conflict_routes(shared_->routes, parts.conflicts, parts.rejections);
     add_health_routes(shared_->routes, view, extensions_);
     add_settings_routes(shared_->routes, view, access_, shared_->options, *extensions_);

@@ -42,6 +42,7 @@ constexpr input_rule input_rules[] = {
     {"POST", "rescue/pause", " lost "},
     {"POST", "rescue/*", " lost adopt recreate "},
     {"POST", "placement/enable", " replicas repair_after_ms "},
+    {"PUT", "kinds/*/placement", " replicas zones one_per_zone "},
     {"PUT", "nodes/*", " address "},
     {"POST", "nodes/*/replace", " address "},
     {"POST", "restore", " backup groups replace optional level reshard apps ", body_form::members,

@@ -1,8 +1,10 @@
 // How a node registers apps and kinds, and runs the shards that its replica keeper asks for.
 
 #include <algorithm>
+#include <atomic>
 #include <future>
 #include <iterator>
+#include <optional>
 
 #include "actors/logging.hpp"
 #include "cluster/directory/app_table.hpp"
@@ -36,6 +38,19 @@ void replace_app(groups::app_table& table, const groups::app_spec& former, group
   table.replace(former.name, std::make_shared<groups::app_spec>(std::move(next)));
   former.stop();
 }
+
+/// A processor holds its state during every call, also after its replica has stopped.
+struct state_use {
+  std::atomic<std::weak_ptr<persistence::group_state>> data;
+  std::optional<actors::clock::time_point> first_asked;
+
+  /// A call that hangs must not keep the data on the disk.
+  bool is_awaited() {
+    constexpr std::chrono::seconds wait_max{10};
+    if (!first_asked) first_asked = actors::clock::now();
+    return !data.load().expired() && actors::clock::now() < *first_asked + wait_max;
+  }
+};
 
 /// The error is what went wrong in the program's factory.
 raft::expected<groups::group_spec, std::string> spec_from(const groups::app_spec& app,
@@ -222,12 +237,16 @@ void node::internals::start_replica_keeper() {
       spec->id = id;
       spec->app = shard.app;
       spec->is_of_kind = shard.is_of_kind();
+      if (app->erased) watch_use(*spec);
       node_.start_shard(*std::move(spec));
       return true;
     }
     groups::group_ids take_awaited() override { return node_.groups->awaited().take(); }
     bool stop(const groups::group_ids& ids) override { return node_.stop_shards(ids); }
-    bool awaits_kind(const persistence::replica_record& shard) override {
+    bool awaits_kind(raft::group_id id, const persistence::replica_record& shard) override {
+      if (const auto* use = placement::lookup(uses_, id); use != nullptr && (*use)->is_awaited()) {
+        return true;
+      }
       return shard.is_of_kind() && node_.apps->is_adding() && !node_.apps->find(shard.app);
     }
     void tell_kind_of_erasure(raft::group_id id,
@@ -239,6 +258,7 @@ void node::internals::start_replica_keeper() {
       node_.nodes_->forget(id);
       node_.monitors->forget(id);
       failed_.erase(id);
+      uses_.erase(id);
     }
     bool has_unknown_shards() override { return is_copy(groups::unknown_shards); }
     void resolve_unknown_shards(const groups::group_ids& ids) override {
@@ -253,9 +273,18 @@ void node::internals::start_replica_keeper() {
     void mark_as_copies(const groups::group_ids& ids) {
       node_.nodes_->set_copied({node_.nodes_->origin_of(groups::unknown_shards), ids});
     }
+    void watch_use(groups::group_spec& spec) {
+      const auto use = uses_[spec.id] = std::make_shared<state_use>();
+      spec.make_processor = [use, make = std::move(spec.make_processor)](caf::actor_system& system,
+                                                                         const auto& data) {
+        use->data.store(data);
+        return make(system, data);
+      };
+    }
 
     internals& node_;
     groups::group_ids failed_;  ///< the failure of their factory is logged
+    std::map<raft::group_id, std::shared_ptr<state_use>> uses_;  ///< of kinds that have `erased`
   };
   replicas = std::make_shared<groups::replica_keeper>(
       *system_,

@@ -57,8 +57,9 @@ struct kind_definition {
   /// Called like a processor_factory.
   std::function<std::shared_ptr<processor>(const group_context& group)> make{};
   /// Optional. This node has erased its replica of the group, after a removal or a move, so delete
-  /// any files that the processor has made. Called on the factory's thread, at least once for each
-  /// replica: a crash can make a later start repeat it. An exception is logged and ignored.
+  /// any files that the processor has made. Called on the factory's thread, after the processor's
+  /// last call unless that hangs for 10 s. A crash makes the next start repeat it, if that adds the
+  /// kind before node::finish_adding(). An exception is logged and ignored.
   std::function<void(const group_identity& group)> erased{};
   /// Internal: actor_kind() sets it in place of `make`.
   std::function<void(const group_context& group, groups::group_spec& spec)> describe{};

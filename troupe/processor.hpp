@@ -96,8 +96,8 @@ struct command {
   std::uint32_t version = 1;  ///< the processor version active at this index; see node::versions()
   /// The group's feature level at this index. Troupe's own processors choose their rules by it.
   feature_level level = codec::newest_group_level;
-  /// Cluster time when the leader appended it, if its processor is `timed`; otherwise zero. It
-  /// never goes back within a group.
+  /// Cluster time when the leader appended it, if the leader's processor is `timed`; otherwise
+  /// zero. Only `troupectl group reset-time` makes it go back.
   time_point time{};
   bool is_expiry = false;   ///< it is for timed::expire(), and has no data
   bool is_stamped = false;  ///< `data` starts with the time; false in processor::apply()
@@ -154,8 +154,8 @@ class processor {
   [[nodiscard]] virtual std::string group() const { return {}; }
 
   /// Applies one committed command. Runs on every node in log order, and again when a node replays
-  /// its log after a crash. It must be deterministic: the proposer puts any time, ID or random
-  /// number into the command.
+  /// its log after a crash. It must be deterministic: the proposer puts any ID or random number
+  /// into the command, and also the time, unless the processor is `timed`.
   ///
   /// An exception counts as reply::refused(), except for std::bad_alloc and a std::system_error for
   /// lack of memory or file descriptors. After those, the node retries the command until it

@@ -24,7 +24,10 @@ class processor_time {
   [[nodiscard]] bool is_timed() const { return timed_ != nullptr; }
 
   reply apply(const command& entry, state_batch& batch) {
-    if (!entry.is_expiry) return served_->apply(entry, batch);
+    if (!entry.is_expiry) {
+      expired_at_ = std::min(expired_at_, entry.time);  // an operator may have reset the time
+      return served_->apply(entry, batch);
+    }
     if (timed_ == nullptr) throw incompatible_program("the processor is not troupe::timed");
     expired_at_ = entry.time;
     pause_ = pause_after_exception;

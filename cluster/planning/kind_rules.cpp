@@ -22,7 +22,7 @@ group_step failed_step(error_code code, std::string why) {
 
 error no_such_group(const std::string& group, bool has_other_id) {
   return {error_code::unknown_group,
-          has_other_id ? "group '" + group + "' has another ID: it was removed and created again"
+          has_other_id ? "group '" + group + "' has another ID; it may have been created again"
                        : "there is no group '" + group + "'",
           {}};
 }
@@ -76,7 +76,7 @@ std::string obstacle_to(const codec::kind_layout& layout, const placement::direc
   placement::node_list nodes;
   std::set<std::string> zones;
   for (const auto& [id, node] : state.nodes) {
-    nodes.push_back(id);
+    if (node.has_registered() && !node.is_draining) nodes.push_back(id);
     if (!node.description.zone.empty()) zones.insert(node.description.zone);
   }
   for (const auto& zone : layout.zones) {
@@ -90,7 +90,7 @@ std::string obstacle_to(const codec::kind_layout& layout, const placement::direc
   const auto capacity = placement::capacity_for(layout, state, nodes);
   if (capacity >= replicas || layout == codec::kind_layout{}) return {};
   return std::to_string(replicas) + " replicas need as many " +
-         (layout.one_per_zone ? "zones" : "nodes") + ", but it would have " +
+         (layout.one_per_zone ? "zones, but it may use only " : "nodes, but its zones have only ") +
          std::to_string(capacity);
 }
 

@@ -200,7 +200,8 @@ persistence::status shard_replicas::write_tombstones(shards& all) {
 
 persistence::status shard_replicas::erase_states(shards& all) {
   auto ids = needing(replica_action::erase_state, all);
-  std::erase_if(ids, [&](raft::group_id id) { return node_.host->awaits_kind(all.at(id).stored); });
+  std::erase_if(ids,
+                [&](raft::group_id id) { return node_.host->awaits_kind(id, all.at(id).stored); });
   if (ids.empty()) return {};
   if (auto erased = node_.states->erase_all(std::vector(ids.begin(), ids.end())); !erased.ok()) {
     return erased;

@@ -56,8 +56,10 @@ class replica_host {
   [[nodiscard]] virtual group_ids take_awaited() { return {}; }
   /// True once these replicas can write no more. False: call it again later.
   virtual bool stop(const group_ids& ids) = 0;
-  /// Whether the program may still add this replica's kind, which must learn of an erasure.
-  [[nodiscard]] virtual bool awaits_kind(const persistence::replica_record& /*shard*/) {
+  /// Whether it is too early to tell the replica's kind of an erasure: the program may still add
+  /// the kind, or the processor is still running.
+  [[nodiscard]] virtual bool awaits_kind(raft::group_id /*id*/,
+                                         const persistence::replica_record& /*shard*/) {
     return false;
   }
   /// Comes before the replica's record says that it is erased, so a crash repeats it.

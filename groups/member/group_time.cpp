@@ -15,12 +15,13 @@ group_time::~group_time() {
 }
 
 error group_time::stamp(std::vector<raft::bytes>& commands, raft::entry_type& type) {
-  if (data_->time_use() == timing::none || !replica_.leads()) return {};
+  if (replica_.data->time_use() == timing::none || !replica_.leads()) return {};
   const auto& facts = replica_.facts();
   const auto known = std::max(agreement_.level(), facts.nodes->agreed());
   // A new group has no level for a moment.
   const auto reachable = known == codec::group_level{} ? facts.level_max : known;
-  if (data_->time_use() == timing::timed && !supports(reachable, codec::feature::timed_groups)) {
+  if (replica_.data->time_use() == timing::timed &&
+      !supports(reachable, codec::feature::timed_groups)) {
     return {error_code::refused,
             "group '" + replica_.spec.name + "' has a timed processor, which needs feature level " +
                 "7. Upgrade every node, then run troupectl finish-upgrade",
@@ -45,12 +46,13 @@ void group_time::applied(const actors::applied& batch) {
 }
 
 void group_time::update() {
-  if (data_->time_use() != timing::timed) return;
+  if (replica_.data->time_use() != timing::timed) return;
   join_clock();
   if (due_ms_ == 0 || !replica_.leads()) return;
   const auto time_ms = now_ms();
   if (time_ms < due_ms_) return wake_at(due_ms_);
-  if (!replica_.node.room->is_short()) {
+  const bool is_disk_short = replica_.node.room->is_short();
+  if (!is_disk_short) {
     const std::vector expiry{codec::encode_stamped({codec::stamped_kind::expiry, time_ms})};
     if (const auto at = replica_.core->propose(expiry, std::nullopt, raft::entry_type::timed)) {
       expiry_ = at->last;
@@ -58,7 +60,7 @@ void group_time::update() {
       return wake_at(0);
     }
   }
-  wake_at(time_ms + node_clock::recheck_ms);
+  wake_at(time_ms + (is_disk_short ? 5'000 : node_clock::recheck_ms));
 }
 
 void group_time::forget() {
@@ -73,7 +75,7 @@ std::uint64_t group_time::now_ms() {
 
 /// Followers too, so that a new leader continues from the time that all clocks had given.
 void group_time::join_clock() {
-  const bool is_timed = data_->time_use() == timing::timed;
+  const bool is_timed = replica_.data->time_use() == timing::timed;
   if (has_joined_ || !is_timed || !agreement_.supports(codec::feature::timed_groups)) return;
   replica_.node.time->subscribe(this, *replica_.host.system);
   has_joined_ = true;

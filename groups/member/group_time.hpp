@@ -4,10 +4,8 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <vector>
 
-#include "actors/applying/monitored_state.hpp"
 #include "groups/member/cluster_agreement.hpp"
 #include "groups/member/replica_parts.hpp"
 
@@ -21,7 +19,6 @@ class group_time {
   group_time(const group_time&) = delete;
   group_time& operator=(const group_time&) = delete;
 
-  void started(std::shared_ptr<const actors::monitored_state> data) { data_ = std::move(data); }
   /// Does nothing unless this is the leader of a timed group. Otherwise it stamps the commands and
   /// changes their `type`. Errors: no_leader (try again shortly), refused.
   [[nodiscard]] error stamp(std::vector<raft::bytes>& commands, raft::entry_type& type);
@@ -39,7 +36,6 @@ class group_time {
 
   replica_parts& replica_;
   const cluster_agreement& agreement_;
-  std::shared_ptr<const actors::monitored_state> data_;
   bool has_joined_ = false;
   std::uint64_t due_ms_ = 0;  ///< 0: nothing is due
   raft::log_index expiry_;    ///< the last that was appended; deadlines from before it are outdated

@@ -96,7 +96,7 @@ void member::start_actors(std::shared_ptr<persistence::group_state> data) {
   replica_.monitor =
       entry ? entry->monitor() : std::make_shared<actors::apply_monitor>(spec.name, spec.id);
   const auto monitored = actors::monitored_state::open(data, replica_.monitor, node.monitors);
-  time_.started(monitored);
+  replica_.data = monitored;
   data = monitored;
   {
     const actors::spawns_as kind(actors::actor_kind::user_processor);

@@ -49,7 +49,8 @@ template <class Forward, class Request>
 void membership_changes::forward(Request r, raft::node_id leader) const {
   const auto& group = replica_.spec.name;
   if (r.may_forward) {
-    return actors::send(replica_.node.forwarder, Forward{group, leader, std::move(r)});
+    return actors::send(replica_.node.forwarder,
+                        Forward{replica_.spec.exact_name(), leader, std::move(r)});
   }
   r.done->fail(error_code::not_leader, "this node is not the leader of '" + group + "'",
                replica_.facts().address_of(leader));

@@ -190,6 +190,10 @@ void processor_control::commit(control_request&& r) {
     return r.done->fail(error_code::refused, needs_upgrade(replica_.spec.name, needed));
   }
   if (wanted.kind == control_kind::activate) return reject("versions are activated automatically");
+  if (wanted.kind == control_kind::reset_time &&
+      replica_.data->time_use() != actors::monitored_state::timing::timed) {
+    return reject("its processor is not troupe::timed. For an app, use troupectl app reset-time");
+  }
   const actors::entry_id entry{raft::log_index{wanted.number}, wanted.term};
   if (wanted.kind == control_kind::skip) {
     const auto facts = replica_.monitor->facts();

@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "actors/applying/monitored_state.hpp"
 #include "groups/messages.hpp"
 #include "groups/tables/services.hpp"
 #include "raft/core.hpp"
@@ -33,6 +34,7 @@ struct replica_parts {
   std::optional<raft::core> core{};
   group_entry_ptr entry{};  ///< null only in tests that run a replica without a registry
   std::shared_ptr<actors::apply_monitor> monitor{};
+  std::shared_ptr<const actors::monitored_state> data{};
   actors::fsm_caller_actor fsm_caller{};
   raft::log_index applied{};  ///< the last entry that the processor's state contains
 

@@ -67,8 +67,9 @@ void actor_replica::commit() {
 }
 
 void actor_replica::query(actors::query_job& job) const {
+  const auto index = job.data->applied();
   const auto view = job.data->view();
-  for (auto& waiting : job.queries) answer_query(*served_, waiting, *view, clock::now());
+  for (auto& q : job.queries) answer_query(*served_, q, *view, clock::now(), nullptr, index);
 }
 
 void actor_replica::role_changed(const member_state& now) {

@@ -301,7 +301,7 @@ void answer(self_pointer self, actors::query_job& job) {
       continue;
     }
     if (view == nullptr) view = &view_now(self, job.data);
-    answer_query(*object, *q, *view, now, &state.data->monitor());
+    answer_query(*object, *q, *view, now, &state.data->monitor(), state.viewed.applied);
   }
 }
 

@@ -122,7 +122,8 @@ void answer_query(const processor& p, actors::waiting_query& query,
     return fail_reading(done, read);
   }
   if (!r.success) return done.fail({r.code, std::move(r.error), {}, r.reason});
-  done.answer(response{raft::bytes(std::move(r.data)), index, {}});
+  done.answer(
+      response{raft::bytes(std::move(r.data)), query.after ? index : raft::log_index{}, {}});
 }
 
 query_pool::query_pool(caf::actor_system& system, std::size_t workers, std::uint32_t queries_max)

@@ -22,7 +22,8 @@ class apply_monitor;
 
 namespace troupe::groups {
 
-/// Answers the query with `p` on this view, on the caller's thread.
+/// Answers the query with `p` on this view, on the caller's thread. `index` is one that the view
+/// has passed, for a query that has waited.
 void answer_query(const processor& p, actors::waiting_query& query,
                   const persistence::state_view& view, clock::time_point now,
                   actors::apply_monitor* monitor = nullptr, raft::log_index index = {});

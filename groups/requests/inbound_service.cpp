@@ -139,6 +139,9 @@ void inbound_service::requests(std::vector<codec::request> arrived,
       continue;
     }
     if (client == nullptr && !r.forwarded) r.forwarded = backend_->relay(r, done);
+    // The sender asks again if it has time left. One that has gone keeps its place no longer.
+    constexpr std::uint32_t wait_ms_max = 60'000;
+    if (r.after) r.timeout_ms = std::min(r.timeout_ms, wait_ms_max);
     const std::chrono::milliseconds timeout{r.timeout_ms};
     switch (r.kind) {
       case codec::request_kind::propose_session:

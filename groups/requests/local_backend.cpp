@@ -488,7 +488,9 @@ void local_backend::barrier(const std::string& group, std::chrono::milliseconds 
                                  std::move(done));
   }
   const auto message = [&](promise_ptr promised) {
-    return query_request{{}, consistency::linearizable, deadline, std::move(promised), true};
+    query_request asked{{}, consistency::linearizable, deadline, std::move(promised), true};
+    asked.is_exact = is_exact_name(group);
+    return asked;
   };
   administer(group, entry, std::move(sent), deadline, may_forward, message, std::move(done));
 }

@@ -8,7 +8,7 @@
 
 namespace troupe::groups {
 
-node_clock::node_clock(raft::node_id self, std::shared_ptr<neighbours> nodes)
+node_clock::node_clock(raft::node_id self, const std::shared_ptr<neighbours>& nodes)
     : self_(self), nodes_(nodes), all_nodes_(std::make_shared<voter_clocks>(self, samples_)) {
   share_cluster_time(*nodes, samples_);
 }
@@ -55,7 +55,9 @@ void node_clock::wake_at(const void* who, std::uint64_t time_ms, std::function<v
   if (each.due_ms == time_ms) return;
   deadlines_.erase({std::exchange(each.due_ms, time_ms), who});
   each.wake = std::move(wake);
-  if (time_ms != 0 && deadlines_.emplace(time_ms, who).first == deadlines_.begin()) loop_->wake();
+  if (time_ms == 0) return;
+  deadlines_.emplace(time_ms, who);
+  if (deadlines_.begin()->second == who) loop_->wake();
 }
 
 node_clock::time_point node_clock::step(time_point now) {

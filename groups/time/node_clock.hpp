@@ -26,7 +26,7 @@ class node_clock : public std::enable_shared_from_this<node_clock> {
   static constexpr std::uint64_t recheck_ms = 50;
 
   /// Also responds to the other nodes' requests for this node's clocks.
-  node_clock(raft::node_id self, std::shared_ptr<neighbours> nodes);
+  node_clock(raft::node_id self, const std::shared_ptr<neighbours>& nodes);
 
   [[nodiscard]] const std::shared_ptr<clock_samples>& samples() const { return samples_; }
   /// `tick` runs on an I/O thread, and may be running when unsubscribe() returns.

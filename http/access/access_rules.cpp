@@ -78,7 +78,10 @@ std::string catalog_subject_of(const request& r) {
 }
 
 std::vector<resource> touched_groups(const request& r, const form_ptr& /*form*/) {
-  return {resource_of_groups(catalog_subject_of(r))};
+  const auto name = catalog_subject_of(r);
+  // A user who may query a group may also find its ID.
+  const bool finds = mode_of(r.method) == access_mode::read && !codec::is_valid_kind(name);
+  return {finds ? resource_to_use(name, false) : resource_of_groups(name)};
 }
 
 /// The group of a kind that gets a command or a query as text; else empty.

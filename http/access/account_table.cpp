@@ -125,7 +125,9 @@ bool account_table::permits(std::string_view user, std::string_view written,
   resource what{parts->namespace_id, parts->group, parts->name,
                 parts->namespace_id == actor_namespace, parts->namespace_id == worker_namespace};
   if (written.starts_with(auth::group_resource_prefix)) {
-    what = resource_of_groups(written.substr(auth::group_resource_prefix.size()));
+    auto name = written.substr(auth::group_resource_prefix.size());
+    if (name.ends_with(":*")) name.remove_suffix(2);  // all groups of the kind
+    what = resource_of_groups(name);
   }
   if (auth::is_broad_action(action)) {
     return permits(user, what, action == "r" ? access_mode::read : access_mode::write);

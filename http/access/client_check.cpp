@@ -40,7 +40,9 @@ error check_catalog_access(const account_table& accounts, std::string_view user,
     return {error_code::refused, "authorization failed: only an administrator places a kind", {}};
   }
   const bool reads = !codec::is_change(asked->action);
-  const auto touched = resource_of_groups(asked->name);
+  const bool finds = asked->action == codec::catalog_action::find;
+  const auto touched =
+      finds ? resource_to_use(asked->name, false) : resource_of_groups(asked->name);
   if (accounts.permits(user, touched, reads ? access_mode::read : access_mode::write)) return {};
   const auto shown = touched.name.empty() ? "KIND:KEY" : touched.group + ':' + touched.name;
   return {error_code::refused,

@@ -77,6 +77,7 @@ std::optional<wanted_restore> read_wanted(std::string_view body) {
       wanted.apps.push_back({app.at("name").get<std::string>(),
                              app.at("shards").get<std::uint32_t>(),
                              app.at("version").get<std::uint32_t>(), app.value("workers", false)});
+      wanted.apps.back().has_zones = app.value("has_zones", false);
     }
   } catch (const nlohmann::json::exception&) {
     return std::nullopt;

@@ -33,10 +33,13 @@ std::string text_of_answer(std::string_view answer,
   }
 }
 
-completion answer_as_text(const exchange_ptr& call, decltype(text_form::show_query_answer) show) {
+/// With a `door`, the user must still be permitted when the response is sent.
+completion answer_as_text(const exchange_ptr& call, decltype(text_form::show_query_answer) show,
+                          const guard* door = nullptr) {
   return on_strand(
       call,
-      [call, show = std::move(show)](const troupe::response& r) {
+      [call, door, show = std::move(show)](const troupe::response& r) {
+        if (door != nullptr && !door->confirm(call, need_of(call->request()))) return;
         response shown{200,
                        text_of_answer(r.data.view(), show),
                        "text/plain; charset=utf-8",
@@ -47,7 +50,8 @@ completion answer_as_text(const exchange_ptr& call, decltype(text_form::show_que
       [](const error& why) { return answer_of(why); });
 }
 
-void call_command(const exchange_ptr& call, const group& to, const text_form& form) {
+void call_command(const exchange_ptr& call, const group& to, const text_form& form,
+                  const guard& /*door*/) {
   propose_options options;
   const auto query = read_query(call->request(), options.timeout);
   if (!query) return call->respond(query.error());
@@ -58,7 +62,8 @@ void call_command(const exchange_ptr& call, const group& to, const text_form& fo
              answer_as_text(call, form.show_command_answer));
 }
 
-void call_query(const exchange_ptr& call, const group& to, const text_form& form) {
+void call_query(const exchange_ptr& call, const group& to, const text_form& form,
+                const guard& door) {
   const auto query = read_query(call->request(), query_options{}.timeout);
   if (!query) return call->respond(query.error());
   auto options = read_options(*query);
@@ -70,7 +75,8 @@ void call_query(const exchange_ptr& call, const group& to, const text_form& form
   }
   auto bytes = bytes_of_typed(query->values.find("text").value_or(""), form.read_query);
   if (!bytes) return call->respond(bytes.error());
-  to.query(std::move(*bytes), *options, answer_as_text(call, form.show_query_answer));
+  to.query(std::move(*bytes), *options,
+           answer_as_text(call, form.show_query_answer, options->after ? &door : nullptr));
 }
 
 /// Another node may have a kind that this one's program does not add, as during a rollout.
@@ -95,6 +101,16 @@ void respond_without_form(const exchange_ptr& call,
   });
 }
 
+bool is_app(const groups::cluster_directory* directory, std::string_view name) {
+  bool found = false;
+  if (directory == nullptr || name.empty()) return found;
+  directory->read([&](const placement::directory& state) {
+    const auto* app = placement::lookup(state.apps, std::string(name));
+    found = app != nullptr && !app->is_kind();
+  });
+  return found;
+}
+
 response describe_forms(const std::map<std::string, text_form>& forms) {
   auto all = nlohmann::ordered_json::array();
   for (const auto& [name, form] : forms) {
@@ -106,19 +122,24 @@ response describe_forms(const std::map<std::string, text_form>& forms) {
 
 }  // namespace
 
-void add_call_routes(router& routes, const view_ptr& view, std::map<std::string, text_form> forms,
+void add_call_routes(router& routes, const view_ptr& view, const guard& door,
+                     std::map<std::string, text_form> forms,
                      const std::shared_ptr<groups::cluster_directory>& directory) {
   routes.add("GET", "/admin/v1/calls",
              [told = describe_forms(forms)](const exchange_ptr& call, const std::string&) {
                call->respond(told);
              });
   const auto known = std::make_shared<const decltype(forms)>(std::move(forms));
-  const auto with_form = [view, known, directory](decltype(&call_query) go) {
-    return [view, known, directory, go](const exchange_ptr& call, const std::string& name) {
+  const auto with_form = [view, known, directory, &door](decltype(&call_query) go) {
+    return [view, known, directory, &door, go](const exchange_ptr& call, const std::string& name) {
       const auto kind = codec::kind_named_by(codec::split_exact_name(name).name);
       const auto found = known->find(kind.empty() ? name : std::string(kind));
-      if (found != known->end()) return go(call, view->group(name), found->second);
-      respond_without_form(call, directory, name);
+      if (found == known->end()) return respond_without_form(call, directory, name);
+      // No permission for groups reaches the shards of an app, which have such names too.
+      if (is_app(directory.get(), kind) && !door.confirm(call, {access_class::administrator})) {
+        return;
+      }
+      go(call, view->group(name), found->second, door);
     };
   };
   routes.add("POST", "/admin/v1/groups/{group}/command", with_form(call_command));

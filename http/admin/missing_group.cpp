@@ -24,8 +24,9 @@ void respond_for_missing_group(const exchange_ptr& call,
     const auto shown = route ? elsewhere(*route) : answer_of(why);
     call->post([call, shown] { call->respond(shown); });
   };
-  const bool may_be_new =
-      directory && !codec::kind_named_by(name).empty() && !directory->route(name);
+  const bool may_be_new = directory &&
+                          !codec::kind_named_by(codec::split_exact_name(name).name).empty() &&
+                          !directory->route(name);
   may_be_new ? directory->catch_up(std::move(respond)) : respond({});
 }
 

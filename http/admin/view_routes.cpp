@@ -15,6 +15,7 @@ response list_shard_counts(const durable::app_views& views) {
   for (const auto& app : views.apps()) {
     if (app.is_kind()) {
       body["kinds"][app.name] = {{"version", app.version}};
+      if (app.has_zones) body["kinds"][app.name]["has_zones"] = true;
       continue;
     }
     body["apps"][app.name] = app.shard_count;

@@ -33,7 +33,9 @@ raft::expected<apps_by_name, failure> ask_for_apps(session& s) {
     }
     const auto kinds = body.value("kinds", nlohmann::json::object());
     for (const auto& [name, kind] : kinds.items()) {
-      apps.try_emplace(name, codec::backup_app{name, 0, kind.at("version").get<std::uint32_t>()});
+      apps.try_emplace(name, codec::backup_app{.name = name,
+                                               .version = kind.at("version").get<std::uint32_t>(),
+                                               .has_zones = kind.value("has_zones", false)});
     }
   }
   if (!has_response) return raft::unexpected(last);

@@ -90,8 +90,10 @@ void add_call_commands(CLI::App& group, command& selected) {
   query->add_option("group", asked->group, "name of the group")->required();
   query->add_option("text", asked->words, "the query");
   query->add_flag("--local", asked->local, "read the endpoint's local state, which may be stale");
-  query->add_option("--after", asked->after,
-                    "wait until the state has passed this index, and print the one that was read");
+  query
+      ->add_option("--after", asked->after,
+                   "wait until the state has passed this index, and print the one that was read")
+      ->check(CLI::NonNegativeNumber);
 }
 
 }  // namespace troupe::apps

@@ -218,6 +218,7 @@ class restore_run {
                               {"shards", app.shard_count},
                               {"version", app.version},
                               {"workers", app.has_workers}});
+      if (app.has_zones) body["apps"].back()["has_zones"] = true;
     }
     const auto wanted = body.dump();
     auto [endpoints, is_in_progress, last] = candidates(backup_);

@@ -57,12 +57,17 @@ outcome check_worker_app(const directory& state, const create_app& asked) {
   return {};
 }
 
-/// While placement is disabled, the voters are not chosen, so a majority of them is enough.
-outcome check_hosts(const directory& state, const app_record& app, const new_group& shard) {
+outcome check_layout(const directory& state, const std::string& app, const new_group& shard) {
   for (const node_id id : shard.voters) {
-    if (!state.is_misplaced(app.name, id, shard.voters)) continue;
+    if (!state.is_misplaced(app, id, shard.voters)) continue;
     return reject(rejection_code::target_misplaced, id, shard.id);
   }
+  return {};
+}
+
+/// While placement is disabled, the voters are not chosen, so a majority of them is enough.
+outcome check_hosts(const directory& state, const app_record& app, const new_group& shard) {
+  if (auto valid = check_layout(state, app.name, shard); !valid) return valid;
   auto unable = shard.voters;
   std::erase_if(unable, [&](node_id id) { return state.nodes.at(id).can_host(app); });
   const bool is_disabled = state.mode == placement_mode::disabled;
@@ -265,6 +270,7 @@ outcome apply(directory& state, const entry_stamp& entry, const recreate_shard& 
   }
   if (is_used(state, id)) return reject(rejection_code::id_in_use, {}, id);
   if (auto valid = check_node_list(state, voters); !valid) return valid;
+  if (auto valid = check_layout(state, old->app, {old->id, voters}); !valid) return valid;
 
   const auto name = old->name;
   const auto app = old->app;

@@ -128,14 +128,17 @@ voter_choice repaired_shard(load_table& table, const group_load& group, move_rea
   const auto replicas = table.state().replicas_of(app);
   if (group.voters().size() > replicas) return resized_voters(table, group, replicas, reason);
   const node_id source = choose_source(table, group, group.voters());
-  const bool must_go = table.node(source).must_be_vacated() ||
-                       table.state().is_misplaced(app, source, group.voters());
+  const auto must_go = [&](node_id id) {
+    return table.node(id).must_be_vacated() || table.state().is_misplaced(app, id, group.voters());
+  };
   // Otherwise only a learner is affected, and any move of a shard drops its learners.
-  if (!must_go) return group.voters();
+  if (!must_go(source)) return group.voters();
   auto staying = without(group.voters(), source);
   const auto target = choose_target(table, group, staying, reason);
-  if (!target) return raft::unexpected{target.error()};
-  return with(std::move(staying), *target);
+  if (target) return with(std::move(staying), *target);
+  const bool drops_learner = !table.node(source).must_be_vacated() &&
+                             std::ranges::any_of(group.record->desired.learners, must_go);
+  return drops_learner ? voter_choice(group.voters()) : raft::unexpected{target.error()};
 }
 
 }  // namespace
