@@ -37,7 +37,11 @@ TEST_CASE("format: a catalog request, byte for byte (on the wire: do not change)
   CHECK(bytes == std::string("\x94\x02\xc4\x01t\xc4\x03t:a\x02"));
   CHECK(decode_catalog_request(bytes).value() == request);
   CHECK_FALSE(decode_catalog_request(bytes.substr(0, bytes.size() - 1)));
-  CHECK_FALSE(decode_catalog_request("\x94\x03\xc4\x01t\xc4\x03t:a\x02"));
+  CHECK_FALSE(decode_catalog_request("\x94\x05\xc4\x01t\xc4\x03t:a\x02"));
+  const catalog_request place{catalog_action::place, "t", "", 0, {5, {"z"}, true}};
+  const std::string placed("\x94\x04\xc4\x01t\xc4\0\0\x93\x05\x91\xa1z\xc3", 14);
+  CHECK(encode_catalog_request(place) == placed);
+  CHECK(decode_catalog_request(placed).value() == place);
 }
 
 TEST_CASE("a list names the first groups of each kind, and counts the others") {
@@ -64,6 +68,8 @@ TEST_CASE("only a backup with a kind has format 4, and only it may have such gro
   CHECK(selects(head, "tenant", "tenant:a.b"));
   CHECK(selects(head, "tenant:a.b", "tenant:a.b"));
   CHECK_FALSE(selects(head, "tenant:a", "tenant:a.b"));
+  head.apps.front().has_zones = true;
+  CHECK(read(head).value() == head);
   head.apps.clear();
   CHECK(backup_writer().begin(head).at(11) == 3);
   CHECK_FALSE(read(head));

@@ -22,7 +22,9 @@ TEST_CASE("a control has fixed bytes, and an unknown kind or an oversized versio
   CHECK_FALSE(codec::decode_control(std::string("\x93\x00\x07\x02", 4)));
   CHECK(codec::encode_control({codec::control_kind::compare}) ==
         std::string("\x93\x09\x00\x00\x90\xc2", 6));
-  CHECK_FALSE(codec::decode_control("\x93\x0a\x07\x02\x90\xc2"));
+  CHECK(codec::encode_control({codec::control_kind::reset_time}) ==
+        std::string("\x93\x0a\x00\x00\x90\xc2", 6));
+  CHECK_FALSE(codec::decode_control("\x93\x0b\x07\x02\x90\xc2"));
   CHECK_FALSE(
       codec::decode_control(codec::encode_control({codec::control_kind::pin, 1ULL << 32U})));
 }

@@ -33,6 +33,15 @@ TEST_CASE("requests survive their encoding, any number in a body") {
   CHECK(codec::decode_requests(raft::bytes())->empty());
 }
 
+TEST_CASE("a waiting query has its index in the group's name, which an earlier release rejects") {
+  codec::request waiting{1, codec::request_kind::query, "t:a@7", 1, false, std::nullopt, {}};
+  waiting.after = raft::log_index{GENERATE(std::uint64_t{0}, UINT64_MAX)};
+  std::string body;
+  codec::append_request(waiting, body);
+  CHECK_THAT(body, Catch::Contains("t:a@7>" + std::to_string(waiting.after->value())));
+  CHECK(codec::decode_requests(raft::bytes(body)).value() == std::vector{waiting});
+}
+
 TEST_CASE("a structured binding of an error has three names") {
   error failure{error_code::not_leader, "why", "a:1"};
   auto& [code, message, leader] = failure;

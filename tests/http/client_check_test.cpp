@@ -144,8 +144,51 @@ TEST_CASE_METHOD(secured_server, "a native user may change only permitted groups
   CHECK(allowed(catalog, {action::remove, "tenant:us-1"}) == "nacos;");
   CHECK(allowed(catalog, {action::remove, "kv"}) == "nacos;");
   CHECK(allowed(catalog, {action::list, "tenant"}) == "nacos;bob;");
+  CHECK(allowed(catalog, {action::find, "tenant:eu-1@7"}) == "nacos;bob;eve;");
+  permit("developer", "@group:tenant:us-1", "query");
+  CHECK(allowed(catalog, {action::find, "tenant:us-1"}) == "nacos;ann;bob;");
+  CHECK(allowed(catalog, {action::find, "tenant:us-10"}) == "nacos;bob;");
+  CHECK(allowed(catalog, {action::list, "tenant"}) == "nacos;bob;");
+  permit("writer", "@group:tenant:*", "w");
+  CHECK(allowed(catalog, {action::place, "tenant"}) == "nacos;");
   CHECK(allowed("tenant:eu-1", {}) == "nacos;");
   CHECK(allowed("tenant:shards", {}) == "nacos;");
+}
+
+TEST_CASE_METHOD(secured_server, "a native user may use only permitted groups", "[access]") {
+  using kind = codec::request_kind;
+  auto& accounts = *server.cluster->accounts;
+  add_user("ann", "service", "*:*:*", "rw");
+  const auto is_kind = [](const std::string& name) { return name == "tenant"; };
+  const auto schema_of = [](const std::string&) { return std::make_shared<durable::schema>(); };
+  const auto check = [&](kind how, const std::string& group) {
+    codec::request r;
+    r.kind = how;
+    r.group = group;
+    return http::check_client_request(accounts, "ann", r, schema_of, is_kind).code;
+  };
+  const std::map<kind, std::string> needs{
+      {kind::propose, "command"}, {kind::propose_session, "command"},
+      {kind::query, "query"},     {kind::query_local, "query"},
+      {kind::transfer, ""},       {kind::change, ""}};
+  const std::map<std::string, bool> groups{
+      {"tenant:acme", true},    {"tenant:acme@7", true}, {"tenant:acme2", false},
+      {"tenant:acm", false},    {"tenant:Acme", false},  {"tenant:acme2@7", false},
+      {"tenant:acme:x", false}, {"tenant", false},       {"kv", false}};
+  for (const std::string granted : {"command", "query", "r", "w", "rw"}) {
+    const processors::auth::permission one{"service", "@group:tenant:acme", granted};
+    accounts.permission_put(one);
+    for (const auto& [how, needed] : needs) {
+      for (const auto& [group, is_covered] : groups) {
+        CAPTURE(granted, how, group);
+        const bool is_permitted = is_covered && granted == needed;
+        CHECK(check(how, group) == (is_permitted ? error_code::ok : error_code::refused));
+      }
+    }
+    accounts.permission_erased(one);
+  }
+  accounts.permission_put({"service", "@group:*:*", "command"});
+  CHECK(check(kind::propose, "shop:0") == error_code::refused);  // the shard of an app
 }
 
 }  // namespace client_check_test

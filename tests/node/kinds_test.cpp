@@ -234,6 +234,33 @@ TEST_CASE("a restarted node is not ready before a group that has been repaired s
   }));
 }
 
+TEST_CASE("a kind's groups move into its zones, and new ones start there") {
+  tenant_cluster c(5, [](node_options& o) { o.zone = o.id.value() <= 2 ? "us" : "eu"; });
+  client_options options;
+  options.endpoints = {c.members().at(raft::node_id{1})};
+  const auto remote = client::connect(options).value();
+  const auto refusal_of = [&](const kind_placement& wanted) {
+    return remote->place_kind("tenant", wanted).get().message;
+  };
+  CHECK_THAT(refusal_of({.zones = {"eu"}}), Catch::Contains("placement is disabled"));
+  c.place();
+  c.create("tenant:old");
+  c.add("tenant:old", "3");
+  CHECK_THAT(refusal_of({.zones = {"EU"}}), Catch::Contains("the zones are eu, us"));
+  CHECK_THAT(refusal_of({.zones = {"us"}}), Catch::Contains("3 replicas need as many nodes"));
+  CHECK_THAT(refusal_of({.one_per_zone = true}), Catch::Contains("need as many zones"));
+  CHECK_THAT(refusal_of({.replicas = 4}), Catch::Contains("use 3 or 5"));
+
+  REQUIRE(refusal_of({.zones = {"eu", "eu"}}).empty());
+  c.create("tenant:new");
+  CHECK(c.voters_of("tenant:new") ==
+        placement::node_list{raft::node_id{3}, raft::node_id{4}, raft::node_id{5}});
+  for (const std::uint64_t id : {1, 2}) {
+    CHECK(eventually([&] { return !c.at(id).inside().groups->find("tenant:old"); }));
+    CHECK(c.sum_on(c.at(id), "tenant:old") == "3");
+  }
+}
+
 TEST_CASE("a group's first command has the version of its kind") {
   cluster c(3, {}, keep_leaders);
   for (auto& [id, n] : c.nodes()) {

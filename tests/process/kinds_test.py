@@ -51,8 +51,9 @@ class RoutesTest(KindsCase):
     def test_groups_are_created_listed_and_removed(self):
         node = self.start(1).nodes[0]
         for key in ("b", "a", "acme.example", "a"):
-            self.assertEqual(request(node, "PUT", f"{GROUPS}tenant%3A{key}").json(),
-                             {"created": True})
+            made = request(node, "PUT", f"{GROUPS}tenant%3A{key}").json()
+            self.assertEqual(made, {"created": True, "id": made["id"],
+                                    "exact_name": f"tenant:{key}@{made['id']}"})
         self.assertEqual(node.get_json(LIST + "?limit=2"),
                          {"groups": ["tenant:a", "tenant:acme.example"],
                           "next": "tenant:acme.example"})

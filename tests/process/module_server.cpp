@@ -86,6 +86,11 @@ class shop final : public troupe::server_module {
     context.route(
         "POST", "/shop/user", [](const http_call& call) { call.respond(200, call.user()); },
         route_access::signed_in_users);
+    const auto may = [](const http_call& call) {
+      const auto named = [&call](const char* name) { return call.parameter(name).value_or(""); };
+      call.respond(call.may(named("resource"), named("action")) ? 200 : 403, "");
+    };
+    context.route("GET", "/shop/may", may, route_access::signed_in_users);
     context.route("PUT", "/shop/note", [this](const http_call& call) {
       notes_->propose(troupe::raft::bytes(std::string(call.body())), {}, respond_to(call));
     });

@@ -115,6 +115,14 @@ class ModuleTest(unittest.TestCase):
         seen = request(node, "POST", "/shop/user", b"", {"Authorization": "Bearer " + user})
         self.assertEqual(seen.body, b"ann")
 
+        self.ctl("--token", admin, "role", "grant", "service", "ann")
+        self.ctl("--token", admin, "permission", "grant", "service", "@group:tenant:acme", "query")
+        for key, action, status in (("acme", "query", 200), ("acme2", "query", 403),
+                                    ("acme", "command", 403), ("acme", "r", 403),
+                                    ("*", "query", 403)):
+            target = f"/shop/may?resource=@group:tenant:{key}&action={action}"
+            self.assertEqual(statuses("GET", target), [403, status, 200], target)
+
     def test_without_nacos_there_are_no_nacos_groups_or_routes_and_backups_work(self):
         node, = self.make(1)
         self.cluster.start()

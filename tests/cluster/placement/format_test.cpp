@@ -52,7 +52,8 @@ TEST_CASE("each directory command has fixed bytes, and no prefix of them decodes
       {report_thawed{"s", 7}, "940515a17307"},
       {report_started{group_9, {raft::term{6}, raft::log_index{7}}}, "94051609920607"},
       {set_members{raft::make_configuration(ids({1}), ids({2}))}, "93051795910191029090c2"},
-      {hold_groups{{node_3, {group_9}, 2}}, "95051803910902"}};
+      {hold_groups{{node_3, {group_9}, 2}}, "95051803910902"},
+      {place_kind{"s", {5, {"z"}, true}}, "960519a1730591a17ac3"}};
   REQUIRE(samples.size() == std::variant_size_v<command>);
   for (const auto& [asked, expected] : samples) {
     CAPTURE(expected);
@@ -97,6 +98,9 @@ TEST_CASE("the directory's rows have fixed bytes") {
   CHECK(rows.at("6873") == "96070092930a959103909090c200930b959103909090c2008103079103c400");
   given(hold_groups{{node_3, {group_9}, 2}});
   CHECK(rows.at("6b") == "9303910902");
+  given(create_app{"k", 1, {}});
+  given(place_kind{"k", {5, {"z"}, true}});
+  CHECK(rows.at("7a6b") == "930591a17ac3");
   CHECK(hex_of(encode_clock({entry_4, 5})) == "93020405");
 }
 

@@ -150,6 +150,25 @@ TEST_CASE("placement survives random faults and proposals, converges and then re
   CHECK(waits_for_holds > 40);
 }
 
+TEST_CASE("a kind's groups reach its last layout, although layouts change during faults") {
+  const std::vector<kind_layout> layouts{
+      {}, {5}, {3, {"a", "b"}}, {0, {"b", "c"}}, {5, {"a", "b", "c"}}, {.one_per_zone = true}};
+  for (std::uint64_t seed = 1; seed <= 40; ++seed) {
+    CAPTURE(seed);
+    world w({.zones = "aabbcc", .shards = 4, .seed = seed, .tenants = 8});
+    w.settle();
+    for (int round = 0; round < 120 && w.found == violation::none; ++round) {
+      if (round % 20 == 0) w.submit(place_kind{"shop", layouts[w.random.below(layouts.size())]});
+      strike_at_random(w);
+      w.run();
+    }
+    end_faults(w);
+    w.settle();
+    w.rest(0);
+    CHECK(w.found == violation::none);
+  }
+}
+
 TEST_CASE("many more placement seeds converge and rest", "[.long]") {
   for (std::uint64_t seed = 41; seed <= 1'000; ++seed) {
     CAPTURE(seed);

@@ -26,7 +26,7 @@ cluster::cluster(std::uint64_t seed, bool is_verbose)
 void cluster::found(bool enables_placement, bool has_workers) {
   const bool has_actors = w.below(4) == 0;
   // Cluster time needs two clocks that agree.
-  if (has_actors || has_workers) w.clock_spread = std::chrono::milliseconds{500};
+  if (has_actors || has_workers || writes.now) w.clock_spread = std::chrono::milliseconds{500};
   w.has_real_workers = has_workers;
   const auto processors = w.below(4);
   if (processors > 0) wanted.processors.insert("orders");

@@ -74,6 +74,8 @@ class cluster {
   std::map<std::string, placement::app_record> worker_apps;
   names tenants;  ///< clients write to these too
   std::set<raft::group_id> removed_tenants;
+  /// With ledger::now: the index that each tenant's follower has read, until the tenant is gone.
+  std::map<raft::group_id, raft::log_index> followed;
   /// Runs the worker app `post`. Clients call that too. There are no `worker_apps` beside it.
   std::optional<worker_fleet> fleet;
 

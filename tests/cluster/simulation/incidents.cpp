@@ -283,12 +283,14 @@ void lost_workers(cluster& c) {
 
 // ---- kinds --------------------------------------------------------------------------------------
 
-/// A node misses the removal of a group, and perhaps a new group with the same name.
+/// A node misses the removal of a group, and perhaps a new group with the same name. If the groups
+/// are timed, days may pass meanwhile.
 void removed_tenant(cluster& c) {
   for (auto rounds = 1 + c.w.below(3); rounds > 0; --rounds) {
     create_tenant(c, "tenant:a", c.members);
     c.w.pass(c.w.up_to(6 * timeout));
     const auto others = lose_contact(c);
+    if (c.writes.now && c.w.below(2) == 0) c.w.set_wall(c.w.wall() + std::chrono::days{3});
     wait_unnoticed(c);  // a repair may be moving the group
     remove_tenant(c, "tenant:a", others);
     if (c.w.below(2) == 0) create_tenant(c, "tenant:a", others);

@@ -5,7 +5,7 @@
 
 namespace troupe::simulated {
 
-class ledger::counter final : public processor {
+class ledger::counter : public processor {
  public:
   counter(ledger& all, std::string name, raft::group_id id)
       : all_(all), name_(std::move(name)), id_(id) {}
@@ -24,7 +24,7 @@ class ledger::counter final : public processor {
   /// E.g. "w1+ w4++ " if w4 was applied twice.
   [[nodiscard]] reply query(std::string_view /*request*/, const state_view& view) const override {
     std::string counts;
-    view.scan({}, {}, [&](std::string_view text, std::string_view times) {
+    view.scan("w", {}, [&](std::string_view text, std::string_view times) {
       counts.append(text).append(times).append(" ");
       return true;
     });
@@ -38,10 +38,57 @@ class ledger::counter final : public processor {
     }
   }
 
- private:
+ protected:
   ledger& all_;
   std::string name_;
   raft::group_id id_;
+};
+
+class ledger::timed_counter final : public counter, public timed {
+ public:
+  using counter::counter;
+
+  reply apply(const command& entry, state_batch& batch) override {
+    using namespace std::chrono_literals;
+    check_time(entry);
+    const auto due = entry.time + (entry.index.value() % 4 == 0 ? 48h : 700ms);
+    batch.put("due/" + std::to_string(due.time_since_epoch().count()), {});
+    return counter::apply(entry, batch);
+  }
+
+  [[nodiscard]] std::optional<time_point> next_due(const state_view& view) const override {
+    std::optional<time_point> due;
+    view.scan("due/", {}, [&](std::string_view key, std::string_view /*empty*/) {
+      due.emplace(std::chrono::milliseconds(std::stoll(std::string(key.substr(4)))));
+      return false;
+    });
+    return due;
+  }
+
+  /// Only one at a time, so that some expiries leave work behind.
+  void expire(const command& entry, state_batch& batch) override {
+    check_time(entry);
+    const auto due = next_due(batch);
+    if (!due || *due > entry.time) return all_.fail_(name_ + " has an expiry with nothing due");
+    batch.erase("due/" + std::to_string(due->time_since_epoch().count()));
+  }
+
+  [[nodiscard]] reply query(std::string_view request, const state_view& view) const override {
+    if (request != "due") return counter::query(request, view);
+    const auto due = next_due(view);
+    return reply::ok(due ? std::to_string(due->time_since_epoch().count()) : "");
+  }
+
+ private:
+  void check_time(const command& entry) {
+    auto& times = all_.replicas_[id_].times;
+    const auto at = times.try_emplace(entry.index, entry.time).first;
+    const auto what = "the time of " + name_ + " at index " + to_string(entry.index);
+    if (at->second != entry.time) all_.fail_("split: replicas differ in " + what);
+    if (entry.time == time_point{}) all_.fail_(what + " is missing");
+    if (entry.time > all_.now() + time_error_max) all_.fail_(what + " is ahead");
+    if (at != times.begin() && std::prev(at)->second > entry.time) all_.fail_(what + " goes back");
+  }
 };
 
 std::shared_ptr<processor> ledger::make_processor(const std::string& group, raft::group_id id) {
@@ -49,7 +96,20 @@ std::shared_ptr<processor> ledger::make_processor(const std::string& group, raft
     const auto before = std::exchange(groups_[group].id, id);
     if (!before.is_none() && before != id) fail_("split: " + group + " was created twice");
   }
+  if (now && group.starts_with("tenant:")) return std::make_shared<timed_counter>(*this, group, id);
   return std::make_shared<counter>(*this, group, id);
+}
+
+raft::log_index ledger::last_command(raft::group_id id) {
+  const auto& applied = replicas_[id].applied;
+  return applied.empty() ? raft::log_index{} : applied.rbegin()->first;
+}
+
+void ledger::check_read(raft::group_id id, const response& read) {
+  for (const auto& [index, text] : replicas_[id].applied) {
+    if (index > read.index || read.data.view().find(text + "+") != std::string_view::npos) continue;
+    fail_("a query has read index " + to_string(read.index) + ", but misses " + text);
+  }
 }
 
 void ledger::forget(const std::string& group) {

@@ -2,6 +2,7 @@
 // and what replicas have done. It finds splits and lost writes. Independent of nodes and time.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -20,6 +21,17 @@ class ledger {
   /// Counts how often each command was applied. Any query returns all counts.
   std::shared_ptr<processor> make_processor(const std::string& group, raft::group_id id);
 
+  /// If set, it gives the right time, and the groups of kinds are timed: each command then sets a
+  /// deadline, of a moment or of two days. The query `due` returns the earliest, or nothing.
+  std::function<time_point()> now;
+  /// How far a command's time may be from that.
+  static constexpr std::chrono::seconds time_error_max{3};
+
+  /// The index of the group's last command.
+  [[nodiscard]] raft::log_index last_command(raft::group_id id);
+  /// The response to a query that has waited must have every command up to its index.
+  void check_read(raft::group_id id, const response& read);
+
   /// Returns a command that is unlike all others.
   std::string begin_write(const std::string& group);
   void end_write(const std::string& group, const std::string& command, const result& outcome);
@@ -32,8 +44,10 @@ class ledger {
 
  private:
   class counter;
+  class timed_counter;
   struct replica_history {
     std::map<raft::log_index, std::string> applied;
+    std::map<raft::log_index, time_point> times;  ///< also of expiries
     std::map<raft::term, raft::node_id> leaders;
     bool is_retired = false;
   };

@@ -75,6 +75,9 @@ std::uint64_t run_seed(std::uint64_t seed, const arguments& wanted, std::string&
                           !(first.needs_placement && second.excludes_placement);
   const auto either = [&](auto need) { return first.*need || (has_second && second.*need); };
   c.wanted.has_tenants = either(&incident::needs_tenants) || c.w.below(3) == 0;
+  if (c.wanted.has_tenants && seed % 2 == 0) {
+    c.writes.now = [&c] { return time_point(floor<std::chrono::milliseconds>(c.w.wall())); };
+  }
   c.w.has_lease_reads = either(&incident::needs_leases);
   const bool may_place = !either(&incident::excludes_placement);
   if (!may_place) c.wanted.processors.insert("orders");
@@ -91,6 +94,7 @@ std::uint64_t run_seed(std::uint64_t seed, const arguments& wanted, std::string&
     recover(c);
   }
   c.verify_writes();
+  verify_deadlines_and_followers(c);
   verify_removals(c);
   return c.w.digest();
 }

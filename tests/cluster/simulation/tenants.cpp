@@ -29,8 +29,8 @@ void insist_at_all(cluster& c, const std::string& what, const node_set& via,
 
 void retire(cluster& c, const std::string& group, node_id via) {
   c.tenants.erase(group);
-  c.w.pass(3 * timeout);  // for the clients' last writes to it
-  const auto state = c.directory_on(via);
+  const auto state = c.directory_on(via);  // first, because that node may crash meanwhile
+  c.w.pass(3 * timeout);                   // for the clients' last writes to it
   c.removed_tenants.insert(state->group_ids.at(group));
   c.writes.retire(group, state->group_ids.at(group));
 }
@@ -43,6 +43,33 @@ void remove_at_all(cluster& c, const std::string& group, const node_set& via) {
   });
 }
 
+constexpr auto follower_timeout = 50 * timeout;
+
+/// Through any node, because the last may be down, or cut off with an outdated replica.
+void follow(cluster& c, const group_identity& tenant) {
+  const auto again = [&c, tenant] { c.w.after(timeout / 10, [&c, tenant] { follow(c, tenant); }); };
+  auto nodes = c.w.running();
+  std::erase_if(nodes, [&](node_id id) { return !c.members.contains(id); });
+  if (nodes.empty()) return again();
+  const auto after = c.followed.at(tenant.id);
+  const auto receive = [&c, tenant, after, again](const result& r) {
+    if (r) {
+      if (r->index <= after) c.w.fail("a query of " + tenant.name + " has not waited");
+      c.writes.check_read(tenant.id, *r);
+      c.followed.at(tenant.id) = r->index;
+    } else if (r.error().code == error_code::unknown_group &&
+               c.removed_tenants.contains(tenant.id)) {
+      c.followed.erase(tenant.id);
+      return;
+    }
+    again();
+  };
+  const auto level = c.w.below(2) == 0 ? consistency::local : consistency::linearizable;
+  c.w.on(c.w.one_of(nodes), [&](const node_access& n) {
+    n.self.group(tenant.exact_name()).query({}, {follower_timeout, level, after}, receive);
+  });
+}
+
 }  // namespace
 
 void create_tenant(cluster& c, const std::string& group, const node_set& via) {
@@ -50,6 +77,15 @@ void create_tenant(cluster& c, const std::string& group, const node_set& via) {
     n.self.create_group(group, 10 * timeout, done);
   });
   c.tenants.insert(group);
+  if (!c.writes.now) return;
+  const auto found = std::make_shared<group_identity>();
+  c.insist("finding " + group, [&](const node_access& n, const auto& done) {
+    n.self.find_group(group, timeout, [found, done](const group_catalog::identified& r) {
+      if (r) *found = *r;
+      done(r ? error{} : r.error());
+    });
+  });
+  if (c.followed.try_emplace(found->id).second) follow(c, *found);
 }
 
 void remove_leased_tenant(cluster& c, const std::string& group) {
@@ -89,6 +125,27 @@ void remove_tenant(cluster& c, const std::string& group, const node_set& via) {
       done(r.error().code == error_code::unknown_group ? error{} : r.error());
     });
   });
+}
+
+void verify_deadlines_and_followers(cluster& c) {
+  if (!c.writes.now) return;
+  const auto is_current = [&](const auto& follower) {
+    const auto& [id, index] = follower;
+    return !c.removed_tenants.contains(id) && index >= c.writes.last_command(id);
+  };
+  require(c.w.pass_until([&] { return std::ranges::all_of(c.followed, is_current); }, patience),
+          "a follower misses a command, or the removal of its group");
+  // No request may wake the groups before their deadlines have done so.
+  c.w.set_wall(c.w.wall() + std::chrono::days{3});
+  c.w.pass(patience / 2);
+  for (const auto& group : c.tenants) {
+    c.insist("reading the deadlines of " + group, [&](const node_access& n, const auto& done) {
+      n.self.group(group).query(raft::bytes("due"), {}, [&c, group, done](const result& r) {
+        if (r && !r->data.view().empty()) c.w.fail(group + " has a deadline that has passed");
+        done(r ? error{} : r.error());
+      });
+    });
+  }
 }
 
 void verify_removals(cluster& c) {

@@ -22,16 +22,6 @@ groups::app_spec counting_app(const world::processor_maker& make, node::internal
   return {name, shards, {1, version}, make_replica, nullptr};
 }
 
-/// A factory gets only the name, which an earlier group may have had.
-raft::group_id newest_replica_named(const node::internals& inside, const std::string& group) {
-  std::pair<codec::generation, raft::group_id> newest;
-  for (const auto& [id, record] : inside.log->replicas()) {
-    if (!record->is_live() || record->name() != group) continue;
-    newest = std::max(newest, {*record->created, id});
-  }
-  return newest.second;
-}
-
 }  // namespace
 
 void world::start_program(node_id id, const program& runs, node_set listed, bool joins) {
@@ -67,9 +57,9 @@ void world::add(node& to, const program& runs) {
     check(inside.add_app(counting_app(make_processor_, inside, name, app.shards, app.version)));
   }
   if (runs.has_tenants) {
-    check(to.add_kind("tenant", [this, &inside](const std::string& group) {
-      return make_processor_(group, newest_replica_named(inside, group));
-    }));
+    check(to.add(kind_definition{"tenant", [this](const group_context& made) {
+                                   return make_processor_(made.name, made.id);
+                                 }}));
   }
   if (has_real_workers) {
     durable::host_worker_apps(to);

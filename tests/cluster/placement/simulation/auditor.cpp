@@ -10,11 +10,17 @@ bool auditor::allows(const directory& state, const entry_stamp& entry, const mov
                      const node_list& before) {
   const bool adds_voter = move.reason == move_reason::missing_voter;
   const bool repairs = adds_voter || move.reason == move_reason::node_lost ||
-                       move.reason == move_reason::node_draining;
+                       move.reason == move_reason::node_draining ||
+                       move.reason == move_reason::misplaced;
   auto& running = moves_[move.group];
   running = {!repairs && move.reason != move_reason::requested, move.voters};
   std::erase_if(running.targets, [&](node_id id) { return has(before, id); });
-  if (!is_within_limit(running)) return false;
+  const auto& app = state.groups.at(move.group).app;
+  const auto zones = state.layout_of(app).zones;
+  const auto is_outside = [&](node_id id) {
+    return !zones.empty() && std::ranges::count(zones, state.nodes.at(id).description.zone) == 0;
+  };
+  if (!is_within_limit(running) || std::ranges::any_of(running.targets, is_outside)) return false;
 
   if (running.is_balancing) {
     const auto* last_ms = lookup(balanced_at_ms_, move.group);
@@ -27,7 +33,8 @@ bool auditor::allows(const directory& state, const entry_stamp& entry, const mov
   const auto is_replaced = [&](node_id id) {
     const auto& node = state.nodes.at(id);
     const bool is_lost = node.is_down() && entry.time_ms - *node.down_since_ms >= 5 * minute_ms;
-    return !has(move.voters, id) && (is_lost || node.is_draining);
+    return !has(move.voters, id) &&
+           (is_lost || node.is_draining || state.is_misplaced(app, id, before));
   };
   const bool is_needed = adds_voter ? before.size() < 3 : std::ranges::any_of(before, is_replaced);
   return !repairs || (2 * state.down_count() < state.nodes.size() && is_needed);

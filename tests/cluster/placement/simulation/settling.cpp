@@ -40,13 +40,16 @@ bool world::has_converged(const model_group& group) const {
   std::set<std::string> zones_used;
   for (const node_id id : record->desired.voters) {
     if (!nodes_.at(id).is_up || state().nodes.at(id).is_draining) return false;
+    if (state().is_misplaced(record->app, id, record->desired.voters)) return false;
     zones_used.insert(state().nodes.at(id).description.zone);
   }
-  if (record->is_shard() && record->desired.members().size() != options_.replicas) return false;
+  const auto replicas = state().replicas_of(record->app);
+  if (record->is_shard() && record->desired.members().size() != replicas) return false;
   // Zones are corrected only while all nodes are up.
   if (state().down_count() > 0 || zones_used.size() == record->desired.voters.size()) return true;
   return std::ranges::all_of(state().nodes, [&](const auto& node) {
     return node.second.is_draining || nodes_.at(node.first).is_disk_full ||
+           state().is_misplaced(record->app, node.first) ||
            zones_used.contains(node.second.description.zone);
   });
 }

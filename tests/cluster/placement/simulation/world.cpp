@@ -50,6 +50,14 @@ void world::create_apps() {
     }
     log_.given(asked);
   }
+  if (options_.tenants == 0) return;
+  log_.given(create_app{"shop", 1, {}});
+  const auto kind = state().apps.at("shop");
+  const auto tenants = place_new_groups(state(), reports_, kind, options_.tenants, now_ms());
+  for (const auto& voters : tenants.value()) {
+    const group_id id{log_.next_shard++};
+    log_.given(create_group{"shop:" + to_string(id), {id, voters}});
+  }
 }
 
 void world::add_group(group_id id) {

@@ -39,6 +39,7 @@ struct world_options {
   /// finishes within one round.
   bool is_rough = true;
   planted_bug bug = planted_bug::none;
+  std::size_t tenants = 0;  ///< groups of the kind `shop`
 };
 
 struct model_node {

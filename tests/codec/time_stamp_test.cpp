@@ -1,0 +1,20 @@
+// The time in front of a timed group's command.
+#include "codec/time_stamp.hpp"
+
+#include <catch2/catch.hpp>
+
+namespace troupe::codec::time_stamp_test {
+
+TEST_CASE("a stamp has fixed bytes, and a malformed one does not decode") {
+  const std::string bytes("\2\0\0\0\0\0\0\1\3put", 12);
+  CHECK(encode_stamped({stamped_kind::session_command, 259, raft::bytes("put")}).view() == bytes);
+  const auto decoded = decode_stamped(raft::bytes(bytes)).value();
+  CHECK(decoded.kind == stamped_kind::session_command);
+  CHECK(decoded.time_ms == 259);
+  CHECK(decoded.command.view() == "put");
+  for (const auto& bad : {bytes.substr(0, 8), '\4' + bytes.substr(1), "\1\xff" + bytes}) {
+    CHECK_FALSE(decode_stamped(raft::bytes(bad)));
+  }
+}
+
+}  // namespace troupe::codec::time_stamp_test
