@@ -16,7 +16,8 @@ METHODS = ("POST", "PUT", "PATCH", "GET", "DELETE")
 NOT_TIMED = {
     r"(POST|PUT) .*/(transfer|rescue|restore|members$|start$|reset-time|raft|node/list|report)"
     r"|DELETE /admin/v1/groups/|troupectl (leader|member (?!list)|rescue|restore"
-    r"|group (remove|pin|unpin|skip|set-aside|keep)|app (start|reset-time))"
+    r"|group (remove|pin|unpin|skip|set-aside|keep|reset-time)|app (start|reset-time)"
+    r"|placement kind)"
     r"|POST .*/set-aside|troupectl (app (pause$|reshard)|erase)": "changes the cluster",
     r"PUT /admin/v1/groups/[^/]*$|/kinds/|troupectl group create": "timed by bench/group_churn",
     r"POST /admin/v1/level|troupectl finish-upgrade": "reads no data",
@@ -34,6 +35,7 @@ NOT_TIMED = {
     r"/(versions|activate)$|troupectl app (versions|activate)": "reads one bounded row of shard 0",
     r"POST /actors/v1$|/start\.": "timed as its calls",
     r"/end-user-tokens$": "reads no data",
+    r"/groups/[^/]*/id$|troupectl group id": "reads one row of the directory",
     r"/copies|/views": "timed as troupectl backup",
     r"/(command|query)$|troupectl group (call|query)": "costs what the group's processor does",
     r"login|password|(POST|PUT) .*/auth/users?$|troupectl user add": "takes as long as bcrypt",
