@@ -12,12 +12,27 @@ namespace {
 
 std::atomic<std::size_t> leaderships;
 
-class load_processor final : public named_key_value {
+class load_processor : public named_key_value {
  public:
   using named_key_value::named_key_value;
   void leader_started(raft::term /*term*/) override { ++leaderships; }
   void leader_stopped() override { --leaderships; }
 };
+
+/// Has a deadline that no measurement reaches.
+class timed_load_processor final : public load_processor, public timed {
+ public:
+  using load_processor::load_processor;
+  [[nodiscard]] std::optional<time_point> next_due(const state_view& /*view*/) const override {
+    return time_point(std::chrono::years{1'000});
+  }
+  void expire(const command& /*entry*/, state_batch& /*batch*/) override {}
+};
+
+std::shared_ptr<processor> make_load_processor(const std::string& group, bool is_timed) {
+  if (is_timed) return std::make_shared<timed_load_processor>(group);
+  return std::make_shared<load_processor>(group);
+}
 
 }  // namespace
 
@@ -30,17 +45,19 @@ std::string load_group_name(std::size_t number, bool is_of_kind) {
 }
 
 raft::expected<std::unique_ptr<bench_node>, std::string> bench_node::start(node_options options,
-                                                                           std::size_t groups) {
+                                                                           std::size_t groups,
+                                                                           bool is_timed) {
   auto opened = node::open(std::move(options));
   if (!opened) return raft::unexpected(opened.error().setting + ": " + opened.error().message);
   std::unique_ptr<bench_node> started(new bench_node(std::move(*opened)));
   for (std::size_t i = 0; i < groups; ++i) {
-    const auto added = started->node_->add(std::make_shared<load_processor>(load_group_name(i)));
+    const auto added = started->node_->add(make_load_processor(load_group_name(i), is_timed));
     if (added.code != error_code::ok) return raft::unexpected(added.message);
   }
   if (groups > 0) return started;
-  const auto added = started->node_->add_kind(
-      "load", [](const std::string& group) { return std::make_shared<load_processor>(group); });
+  const auto added = started->node_->add_kind("load", [is_timed](const std::string& group) {
+    return make_load_processor(group, is_timed);
+  });
   if (added.code != error_code::ok) return raft::unexpected(added.message);
   return started;
 }

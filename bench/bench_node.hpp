@@ -34,7 +34,8 @@ class bench_node {
  public:
   /// All groups exist when it returns; else why not. With 0 `groups`, it adds the kind instead.
   static raft::expected<std::unique_ptr<bench_node>, std::string> start(node_options options,
-                                                                        std::size_t groups);
+                                                                        std::size_t groups,
+                                                                        bool is_timed = false);
 
   /// Creates, writes to or removes `count` groups of the kind at once. Returns an error or "".
   [[nodiscard]] std::string change(const std::string& verb, std::size_t first, std::size_t count);

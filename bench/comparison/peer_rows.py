@@ -7,7 +7,6 @@ from comparison.peer_loads import (Load, Writes, actors, dragonboat, idle_memory
 
 ON_PEBBLE = "dragonboat on Pebble"
 PEERS = ("r-nacos", "Nacos", "etcd", "dragonboat", ON_PEBBLE, "baseline")
-BARE = "one group, with dragonboat's commands"
 AGAINST_NACOS = ", against Nacos"
 
 
@@ -110,11 +109,14 @@ ROWS = {
     "group": Row(
         "4,096 writes in flight",
         [Side("100 groups", None, in_process(Writes(100, 4_096))),
-         *beside_dragonboat(Writes(1, 4_096), "one group"),
-         Side(BARE, None, in_process(Writes(1, 4_096), "--bare-commands"))],
-        [Comparison("dragonboat", 1.3, ours="one group"), Comparison("dragonboat", ours=BARE),
+         *beside_dragonboat(Writes(1, 4_096), "one group")],
+        [Comparison("dragonboat", 1.3, ours="one group"),
          Comparison(ON_PEBBLE, 2, ours="one group"), Comparison("baseline", ours="one group"),
          Comparison("one group", 0.9, ours="100 groups")]),
+    "group_bare": Row(
+        "4,096 writes in flight, with dragonboat's commands",
+        [Side("Troupe", None, in_process(Writes(1, 4_096), "--bare-commands")),
+         Side("dragonboat", None, dragonboat(Writes(1, 4_096)))], [Comparison("dragonboat")]),
     "group_shallow": Row(
         "64 writes in flight",
         [Side("one group", None, in_process(Writes(1, 64))),

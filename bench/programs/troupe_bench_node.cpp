@@ -30,6 +30,7 @@ struct arguments {
   std::uint64_t id = 1;
   std::vector<std::string> members;
   std::size_t groups = 1;
+  bool is_timed = false;
   std::string log_level = "warn";
   troupe::node_options node;
 };
@@ -55,6 +56,7 @@ void describe(CLI::App& app, arguments& given) {
   app.add_option("--data-dir", given.node.data_directory, "data directory")->required();
   app.add_option("--groups", given.groups, "number of groups (default 1); 0 adds the kind load")
       ->check(CLI::Range(0, 1'000'000));
+  app.add_flag("--timed", given.is_timed, "the processors keep time, but have nothing due");
   describe_times(app, given.node);
   app.add_option("--log-entries-max", given.node.log_entries_max,
                  "compact a group's log beyond this many entries");
@@ -164,7 +166,7 @@ int main(int argc, char** argv) {
   // Its output is for programs.
   spdlog::set_default_logger(spdlog::stderr_logger_mt("node"));
   spdlog::set_level(spdlog::level::from_str(given.log_level));
-  auto started = bench_node::start(given.node, given.groups);
+  auto started = bench_node::start(given.node, given.groups, given.is_timed);
   if (!started) {
     std::cerr << "troupe-bench-node: " << started.error() << '\n';
     return 3;

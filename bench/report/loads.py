@@ -3,7 +3,7 @@
 import re
 from typing import NamedTuple
 
-from comparison.peer_rows import AT_RANDOM, BARE, IN_TURN, ON_PEBBLE
+from comparison.peer_rows import AT_RANDOM, IN_TURN, ON_PEBBLE
 
 RATE, P50 = "per second", "p50 ms"
 BEST = r"\d\d+|[2-9]"  # the best of several numbers of clients; one client is another load
@@ -122,8 +122,8 @@ TABLES = {
     "raft": [
         Row("writes to one Raft group", "raft", "group, one group",
             (Versus("dragonboat", "group, dragonboat"), Versus(ON_PEBBLE, f"group, {ON_PEBBLE}"))),
-        Row("such writes with dragonboat's commands", "raft", f"group, {BARE}",
-            (Versus("dragonboat", "group, dragonboat", shown=False),)),
+        Row("such writes with dragonboat's commands", "bare", "group_bare, Troupe",
+            (Versus("dragonboat", "group_bare, dragonboat"),)),
         Row("writes to 100 groups", "raft", "group, 100 groups",
             own("one group", "group, one group", shown=False)),
         Row("one write", "raft", "group_single, Troupe",

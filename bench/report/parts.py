@@ -48,7 +48,8 @@ def commands(is_quick: bool) -> dict[str, list[str]]:
         "shards": f"actors shards --rows calls,calls-256,messages,chain,chains {times(5, few)}",
         "related": f"actors shards --rows related-chains {times(7, few, 2)}",
         **{part: f"peers --brief --rows {','.join(rows)} {times(7, '--warmup 0.3')}"
-           for part, rows in (("raft", ("group", "group_single")), ("groups", peer_rows.IN_TURN),
+           for part, rows in (("raft", ("group", "group_single")), ("bare", ("group_bare",)),
+                              ("groups", peer_rows.IN_TURN),
                               ("random_groups", peer_rows.AT_RANDOM))},
         "kv": f"peers --rows kv {times(5, '--warmup 0.3')}",
         "failover": "failover --etcd --rounds " + ("1 --seconds 4" if is_quick else "5"),
