@@ -15,7 +15,8 @@ node_clock::node_clock(raft::node_id self, const std::shared_ptr<neighbours>& no
 
 void node_clock::subscribe(const void* who, caf::actor_system& system, std::function<void()> tick) {
   const std::lock_guard lock(mutex_);
-  subscribers_[who].tick = std::move(tick);
+  subscribers_.try_emplace(who);
+  if (tick) ticks_[who] = std::move(tick);
   if (loop_) return;
   loop_ =
       std::make_shared<actors::loop_actor>("node_clock", actors::loop_actor::runs::on_io_threads);
@@ -27,6 +28,7 @@ void node_clock::subscribe(const void* who, caf::actor_system& system, std::func
 
 void node_clock::unsubscribe(const void* who) {
   const std::lock_guard lock(mutex_);
+  ticks_.erase(who);
   if (const auto gone = subscribers_.extract(who)) deadlines_.erase({gone.mapped().due_ms, who});
   if (subscribers_.empty() && loop_) std::exchange(loop_, nullptr)->stop();
 }
@@ -66,9 +68,7 @@ node_clock::time_point node_clock::step(time_point now) {
   const bool is_tick = now >= tick_at_;
   if (is_tick) {
     tick_at_ = now + std::chrono::milliseconds(voter_clocks::sample_interval_ms);
-    for (const auto& [who, each] : subscribers_) {
-      if (each.tick) ticks.push_back(each.tick);
-    }
+    for (const auto& [who, tick] : ticks_) ticks.push_back(tick);
   }
   const bool takes_samples = is_wanted_ && (is_tick || (is_urgent_ && now >= recheck_at_));
   if (takes_samples) {

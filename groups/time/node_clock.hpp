@@ -48,7 +48,6 @@ class node_clock : public std::enable_shared_from_this<node_clock> {
   using time_point = actors::loop_actor::time_point;
 
   struct subscriber {
-    std::function<void()> tick;
     std::uint64_t due_ms = 0;
     std::function<void()> wake{};
   };
@@ -67,6 +66,7 @@ class node_clock : public std::enable_shared_from_this<node_clock> {
 
   std::mutex mutex_;
   std::map<const void*, subscriber> subscribers_;
+  std::map<const void*, std::function<void()>> ticks_;  ///< thousands of timed groups have none
   std::set<std::pair<std::uint64_t, const void*>> deadlines_;
   std::shared_ptr<actors::loop_actor> loop_;  ///< null without subscribers
   time_point recheck_at_;
