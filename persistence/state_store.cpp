@@ -112,6 +112,25 @@ void compact_range(rocksdb::DB& db, const rocksdb::Slice& from, const rocksdb::S
   db.CompactRange(how, &from, &to).PermitUncheckedError();
 }
 
+/// None if the range has many keys there. For a few keys, RocksDB's own guess is mostly noise: it
+/// multiplies a rough count by the mean size of all groups' entries.
+std::optional<std::uint64_t> bytes_in_memtables(rocksdb::DB& db, const rocksdb::Slice& first,
+                                                const rocksdb::Slice& end) {
+  constexpr std::uint64_t keys_max = 1'000;
+  rocksdb::ReadOptions how;
+  how.read_tier = rocksdb::kMemtableTier;
+  how.iterate_upper_bound = &end;
+  how.max_skippable_internal_keys = keys_max;
+  const std::unique_ptr<rocksdb::Iterator> at(db.NewIterator(how));
+  std::uint64_t bytes = 0;
+  std::uint64_t count = 0;
+  for (at->Seek(first); at->Valid(); at->Next()) {
+    if (++count > keys_max) return std::nullopt;
+    bytes += at->key().size() + at->value().size();
+  }
+  return at->status().ok() ? std::optional(bytes) : std::nullopt;
+}
+
 rocksdb::Options options_for(const state_store_options& wanted) {
   rocksdb::Options options;
   set_common_options(options);
@@ -311,11 +330,12 @@ std::uint64_t state_store::impl::estimated_bytes(raft::group_id group) const {
   const auto first = generation_prefix(owner->current());
   const auto end = end_of_prefix(first);
   const rocksdb::Range keys(first, end);
+  const auto counted = bytes_in_memtables(*db_, first, end);
   rocksdb::SizeApproximationOptions options;
-  options.include_memtables = true;
+  options.include_memtables = !counted;
   std::uint64_t bytes = 0;
   const auto read = db_->GetApproximateSizes(options, db_->DefaultColumnFamily(), &keys, 1, &bytes);
-  return read.ok() ? bytes : 0;
+  return read.ok() ? bytes + counted.value_or(0) : 0;
 }
 
 raft::log_index state_store::impl::durable_applied(raft::group_id group) const {
