@@ -4,6 +4,7 @@
 // Limit: recent_events_max of each kind, so that a burst of one kind does not displace the others.
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -22,6 +23,10 @@ enum class event_kind : std::uint8_t {
   version,
   level,
   command,
+  created,
+  removed,
+  repaired,
+  moved,
 };
 std::string_view name_of(event_kind kind);
 
@@ -35,11 +40,15 @@ struct recent_event {
   std::string value{};
   std::vector<std::string> subjects{};  ///< the first distinct ones
   std::uint64_t count = 0;              ///< of occurrences
+  std::uint64_t last_ms = 0;            ///< the time of the last one
+  std::chrono::milliseconds longest_pause{};
 };
 
-/// A repeat of a kind's latest value within five seconds is counted in that event. Longer texts are
-/// cut at event_text_bytes_max.
-void note_event(event_kind kind, std::string_view value, std::string_view subject = {});
+/// A repeat of a kind's latest value within five seconds is counted in that event. Elections and
+/// changes of groups come by the thousand, so they are counted in any event with their value whose
+/// last occurrence is under 30 s old. Longer texts are cut at event_text_bytes_max.
+void note_event(event_kind kind, std::string_view value, std::string_view subject = {},
+                std::chrono::milliseconds pause = {});
 
 /// By kind, and then oldest first.
 std::vector<recent_event> recent_events();

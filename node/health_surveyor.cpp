@@ -10,6 +10,7 @@
 #include "cluster/health/report_format.hpp"
 #include "cluster/health/sources.hpp"
 #include "cluster/planning/node_reports.hpp"
+#include "cluster/planning/replica_keeper.hpp"
 #include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "codec/release.hpp"
@@ -47,6 +48,30 @@ void probe_links(const neighbours& peers, const actors::gather<own_state>& own) 
           }));
 }
 
+/// Sign-ups and removals are no faults, but a factory that fails is one.
+void describe_kinds(const node::internals& inside, const node_status& status,
+                    health::node_report& report) {
+  // The voters start their replicas one after another, so a first election may need a second try.
+  constexpr std::chrono::seconds first_election_time{10};
+  const auto now = clock::now();
+  const auto directory = inside.cluster->snapshot();
+  for (const auto& group : status.groups) {
+    if (!group.is_of_kind || !group.core.soft.leader.is_none()) continue;
+    const auto entry = inside.groups->find(group.id);
+    const bool is_removed = !entry || !directory->groups.contains(group.id);
+    if (is_removed ||
+        (group.core.commit.is_none() && now - entry->added_at() < first_election_time)) {
+      report.replicas[group.name].is_electing = true;
+    }
+  }
+  for (const auto& [group, kind, why] : inside.replicas->failed_starts()) {
+    report.replicas.try_emplace(
+        group, health::replica_report{.app = kind,
+                                      .is_available = false,
+                                      .problems = {{std::string(health::factory_problem), why}}});
+  }
+}
+
 health::node_report own_report(const node::internals& inside, const own_state& own) {
   health::node_set connected;
   for (const auto& other : inside.others->others()) {
@@ -54,6 +79,7 @@ health::node_report own_report(const node::internals& inside, const own_state& o
   }
   auto report =
       health::report_of(own.status, own.not_ready, connected, inside.facts->nodes->rejections());
+  describe_kinds(inside, own.status, report);
   report.version = codec::release_version();
   report.commit = codec::release_commit();
   report.has_directory_leader = own.has_directory_leader;

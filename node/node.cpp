@@ -124,6 +124,17 @@ void collect(const node::internals& node, const std::vector<groups::group_entry_
   }
 }
 
+/// Whether a readiness reason is about a kind's group that was removed while it was being asked.
+bool is_removed(const groups::cluster_directory& cluster, const std::string& reason) {
+  const auto group = reason.substr(0, reason.find(": "));
+  bool is_gone = false;
+  cluster.read([&](const placement::directory& state) {
+    is_gone =
+        state.is_kind(std::string(codec::kind_named_by(group))) && !state.group_ids.contains(group);
+  });
+  return is_gone;
+}
+
 void stop_and_wait(node::internals& node) {
   node.states->begin_closing();
   node.end_backups();
@@ -345,9 +356,10 @@ void node::readiness(std::function<void(std::vector<std::string>)> done) {
     });
   }
   collect(*internals_, scope.replicas,
-          [done = std::move(done), missing = std::move(scope.missing),
-           apps = internals_->apps](replica_statuses found) {
+          [done = std::move(done), missing = std::move(scope.missing), apps = internals_->apps,
+           cluster = internals_->cluster](replica_statuses found) {
             auto& reasons = found.not_ready;
+            std::erase_if(reasons, [&](const auto& why) { return is_removed(*cluster, why); });
             reasons.insert(reasons.end(), missing.begin(), missing.end());
             std::sort(reasons.begin(), reasons.end());
             done(groups::summed_up(*apps, std::move(reasons)));

@@ -6,12 +6,14 @@
 #include <iterator>
 #include <optional>
 
+#include "actors/kind_counts.hpp"
 #include "actors/logging.hpp"
 #include "cluster/directory/app_table.hpp"
 #include "cluster/planning/replica_keeper.hpp"
 #include "cluster/planning/shard_readiness.hpp"
 #include "cluster/planning/worker_app_rules.hpp"
 #include "codec/feature.hpp"
+#include "node/factory_watch.hpp"
 #include "node/node_internals.hpp"
 
 namespace troupe {
@@ -111,6 +113,7 @@ error node::internals::add_kind(kind_definition added) {
     return spec;
   };
   app.erased = std::move(added.erased);
+  actors::start_counting_kind(kind);
   for (const auto& [id, record] : log->replicas()) {
     if (record->app == kind && record->is_live()) app.stored_at_start.insert(id);
   }
@@ -225,14 +228,16 @@ void node::internals::start_replica_keeper() {
       if (has_unknown_shards()) mark_as_copies({id});
       const auto start = start_of_shard(*node_.cluster, id, shard.initial, is_copy(id));
       node_.nodes_->set_founding(id, {.start = start, .is_founded = true, .is_shard = true});
+      if (app->is_kind()) factories_.enter({shard.name(), shard.app, "the factory"});
       auto spec = spec_from(*app, shard, id);
+      factories_.leave();
       if (!spec) {
-        if (failed_.insert(id).second) {
+        if (factories_.fail(id, {shard.name(), shard.app, "the factory " + spec.error()})) {
           actors::log_error("group {}: the factory {}; trying again", shard.name(), spec.error());
         }
         return false;
       }
-      failed_.erase(id);
+      factories_.forget(id);
       spec->name = shard.name();
       spec->id = id;
       spec->app = shard.app;
@@ -240,6 +245,9 @@ void node::internals::start_replica_keeper() {
       if (app->erased) watch_use(*spec);
       node_.start_shard(*std::move(spec));
       return true;
+    }
+    [[nodiscard]] std::vector<groups::failed_start> failed_starts() const override {
+      return factories_.failures();
     }
     groups::group_ids take_awaited() override { return node_.groups->awaited().take(); }
     bool stop(const groups::group_ids& ids) override { return node_.stop_shards(ids); }
@@ -252,12 +260,15 @@ void node::internals::start_replica_keeper() {
     void tell_kind_of_erasure(raft::group_id id,
                               const persistence::replica_record& shard) override {
       const auto kind = node_.apps->find(shard.app);
-      if (kind && kind->erased) actors::call_back(kind->erased, group_identity{shard.name(), id});
+      if (!kind || !kind->erased) return;
+      factories_.enter({shard.name(), shard.app, "kind_definition::erased"});
+      actors::call_back(kind->erased, group_identity{shard.name(), id});
+      factories_.leave();
     }
     void erased(raft::group_id id) override {
       node_.nodes_->forget(id);
       node_.monitors->forget(id);
-      failed_.erase(id);
+      factories_.forget(id);
       uses_.erase(id);
     }
     bool has_unknown_shards() override { return is_copy(groups::unknown_shards); }
@@ -283,7 +294,7 @@ void node::internals::start_replica_keeper() {
     }
 
     internals& node_;
-    groups::group_ids failed_;  ///< the failure of their factory is logged
+    groups::factory_watch factories_;
     std::map<raft::group_id, std::shared_ptr<state_use>> uses_;  ///< of kinds that have `erased`
   };
   replicas = std::make_shared<groups::replica_keeper>(

@@ -6,7 +6,9 @@
 
 #include "actors/applying/handler_call.hpp"
 #include "actors/contained.hpp"
+#include "actors/kind_counts.hpp"
 #include "actors/logging.hpp"
+#include "codec/group_name.hpp"
 
 namespace troupe::actors {
 
@@ -159,6 +161,7 @@ bool apply_monitor::is_blocked() const {
 
 void apply_monitor::note_exception(std::string_view where, std::string_view what) {
   const auto count = ++exceptions_;
+  add_to_kind(codec::kind_named_by(name_), {.exceptions = 1});
   const auto now = clock::now();
   if (now < next_exception_line_.load()) return;
   next_exception_line_ = now + std::chrono::seconds(1);

@@ -53,7 +53,7 @@ PROPORTIONAL = (r"/content$|/health/(ready|restore)|readiness|liveness|actuator|
                 r"|/client(/|$)(?!ns|cs)|/search$|/names$|/subscribers|onlyStatus|search=blur"
                 r"|searchDetail|naming/services|/catalog/(service$|instances)|GET .*/ns/service$"
                 r"|GET .*/auth/|DELETE .*/roles\?|troupectl (doctor|group show|service show)"
-                r"|placement|can-stop|/admin/v1/health$|/drain$|/rescue$")
+                r"|placement|can-stop|/admin/v1/(health|overview)$|/drain$|/rescue$")
 
 PLACEHOLDERS = {"{app}": "bench", "{type}": "alarm_clock", "{key}": "k1", "{name}": "arm",
                 "{group}": "kv", "{id}": "1",

@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "actors/recent_events.hpp"
 #include "cluster/directory/level_check.hpp"
 #include "cluster/placement/directory/apply.hpp"
 #include "cluster/placement/format/entries.hpp"
@@ -60,6 +61,32 @@ std::optional<codec::feature> feature_needed_by(const placement::command& asked)
   return std::nullopt;
 }
 
+/// What a command does to the group of a kind if it is accepted.
+struct kind_event {
+  actors::event_kind what;
+  std::string group;
+};
+
+std::optional<kind_event> event_of(const placement::directory& state,
+                                   const placement::command& asked) {
+  using enum actors::event_kind;
+  if (const auto* made = std::get_if<placement::create_group>(&asked)) {
+    if (state.group_ids.contains(made->name)) return std::nullopt;
+    return kind_event{created, made->name};
+  }
+  const auto* removal = std::get_if<placement::remove_group>(&asked);
+  const auto* converged = std::get_if<placement::report_converged>(&asked);
+  if (removal == nullptr && converged == nullptr) return std::nullopt;
+  const auto* group =
+      placement::lookup(state.groups, removal != nullptr ? removal->group : converged->group);
+  if (group == nullptr || !state.is_kind(group->app)) return std::nullopt;
+  if (removal != nullptr) return kind_event{removed, group->name};
+  if (!group->move || group->desired.voters == group->settled_voters) return std::nullopt;
+  const bool is_repair = group->move->reason == placement::move_reason::node_lost ||
+                         group->move->reason == placement::move_reason::missing_voter;
+  return kind_event{is_repair ? repaired : moved, group->name};
+}
+
 class directory_processor final : public processor {
  public:
   explicit directory_processor(std::shared_ptr<directory_view> view) : view_(std::move(view)) {}
@@ -88,8 +115,12 @@ class directory_processor final : public processor {
     if (follows_rescue(working->clock, entry.term)) {
       static_cast<void>(apply_to(*working, clock, placement::reset_after_rescue{}, batch));
     }
+    const auto event = leads_ ? event_of(working->state, decoded->command) : std::nullopt;
     const auto outcome =
         apply_to(*working, clock, decoded->command, batch, groups_limit_at(entry.level));
+    if (event && outcome) {
+      actors::note_event(event->what, codec::kind_named_by(event->group), event->group);
+    }
     working_ = std::move(working);
     return reply::ok(outcome ? std::string{} : placement::encode_rejection(outcome.error()));
   }
@@ -122,7 +153,11 @@ class directory_processor final : public processor {
   void member_changed(const member_state& now) override {
     view_->set_leading_term(now.is_leader ? std::optional{now.term} : std::nullopt);
   }
-  void leader_stopped() override { view_->set_leading_term(std::nullopt); }
+  void leader_started(raft::term /*term*/) override { leads_ = true; }
+  void leader_stopped() override {
+    leads_ = false;
+    view_->set_leading_term(std::nullopt);
+  }
 
  private:
   void discard_batch() {
@@ -157,6 +192,8 @@ class directory_processor final : public processor {
   }
 
   std::shared_ptr<directory_view> view_;
+  /// Only the leader notes events, so each is counted once, and none when a log is replayed.
+  bool leads_ = false;
   bool is_view_current_ = false;  ///< it has everything that was committed before this batch
   /// The directory with the current batch applied. Null: it must be loaded from the batch.
   std::unique_ptr<stored_directory> working_;

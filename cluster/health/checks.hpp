@@ -33,6 +33,7 @@ std::string node_names(const node_set& ids);
 /// "a, b, c and 5 more": a node may have thousands of groups.
 std::string first_few(const std::vector<std::string>& names);
 bool mentions(const std::vector<std::string>& reasons, std::string_view text);
+bool is_kind(const cluster_picture& cluster, const std::string& name);
 
 /// How a node gets an empty directory without losing the one that it has.
 inline constexpr const char* restart_empty =

@@ -1,4 +1,4 @@
-// Nodes that cannot write, and the apps that cannot serve because of them.
+// Nodes that cannot write, and the apps and kinds that cannot serve because of them.
 #include <algorithm>
 
 #include "cluster/health/checks.hpp"
@@ -20,7 +20,32 @@ remedy remedy_for_failing_disk(node_id id) {
           node_name(id) + ", see docs/how-to/change-membership.md");
 }
 
-void check_node_disk(const node_report& node, findings& out) {
+/// Deleting data works on a full disk. Each command lists what the cluster has.
+remedy remedy_for_full_disk(const cluster_picture& cluster) {
+  remedy fix("enlarge its disk or quota, or delete data, which still works");
+  const auto& apps = cluster.placement().apps;
+  const auto is_of_kind = [](const auto& app) { return app.second.is_kind; };
+  if (std::ranges::any_of(apps, is_of_kind)) {
+    fix.ctl("; to see the largest groups: ", {"group", "list", "--largest"});
+  }
+  if (apps.empty() || !std::ranges::all_of(apps, is_of_kind)) {
+    fix.ctl("; to see what each app holds: ", {"app", "list"});
+  }
+  return fix;
+}
+
+/// A kind's groups are independent, so removing one frees space and keeps all the others.
+remedy remedy_for_full_kind(const cluster_picture& cluster, const std::string& kind,
+                            const std::string& largest) {
+  remedy fix;
+  fix.ctl("enlarge the disks; or see which groups hold the most: ",
+          {"group", "list", kind, "--largest"});
+  if (!cluster.placement().groups.contains(largest)) return fix;
+  return fix.offer("; only if the data of one may be lost, remove that one, as in: ",
+                   {action::remove_group, {}, largest});
+}
+
+void check_node_disk(const cluster_picture& cluster, const node_report& node, findings& out) {
   if (!cannot_write(node)) return;
   const auto who = node_name(node.id);
   if (!is_full(node)) {
@@ -31,32 +56,43 @@ void check_node_disk(const node_report& node, findings& out) {
   const auto& m = node.machine;
   const auto left =
       m.disk_bytes == 0 ? "" : " (" + std::to_string(m.disk_free_bytes >> 20U) + " MiB left)";
-  out.push_back(
-      {kind_named("cannot_write"),
-       who + " rejects writes: its disk is full or over its quota" + left,
-       remedy().ctl("enlarge its disk or quota, or delete keys, actors or apps, which still "
-                    "works; to see what each app holds: ",
-                    {"app", "list"}),
-       node.id});
+  out.push_back({kind_named("cannot_write"),
+                 who + " rejects writes: its disk is full or over its quota" + left,
+                 remedy_for_full_disk(cluster), node.id});
 }
 
-/// One finding per app that has a shard without a majority of voters with free space.
+/// One finding per app or kind that has a group without a majority of voters with free space.
 void check_apps_space(const cluster_picture& cluster, findings& out) {
   std::vector<node_id> full;
   for (const auto* node : cluster.nodes()) {
     if (is_full(*node)) full.push_back(node->id);
   }
   std::map<std::string, node_set> blocked;
+  std::map<std::string, std::pair<std::uint64_t, std::string>> largest;  // of the blocked groups
   for (const auto id : full) {
     for (const auto& [name, replica] : cluster.find(id)->replicas) {
       if (replica.app.empty() || !replica.peers.is_voter(id)) continue;
-      if (!raft::has_quorum_without(replica.peers, full)) blocked[replica.app].insert(id);
+      if (raft::has_quorum_without(replica.peers, full)) continue;
+      blocked[replica.app].insert(id);
+      const auto* placed = lookup(cluster.placement().groups, name);
+      auto& known = largest[replica.app];
+      known = std::max(known, {placed == nullptr ? 0 : placed->bytes, name});
     }
   }
   for (const auto& [app, nodes] : blocked) {
+    const auto cause = ", because the disk is full on " + node_names(nodes);
+    if (is_kind(cluster, app)) {
+      out.push_back({kind_named("no_space"),
+                     ("groups of " + app + " reject commands").append(cause),
+                     remedy_for_full_kind(cluster, app, largest[app].second),
+                     *nodes.begin(),
+                     {},
+                     app});
+      continue;
+    }
     out.push_back(
         {kind_named("no_space"),
-         "app " + app + " rejects calls, because the disk is full on " + node_names(nodes),
+         ("app " + app + " rejects calls").append(cause),
          remedy()
              .ctl("enlarge the disks, or delete data; to see what each app holds: ",
                   {"app", "list"})
@@ -70,7 +106,7 @@ void check_apps_space(const cluster_picture& cluster, findings& out) {
 }  // namespace
 
 void check_disks(const survey& seen, const cluster_picture& cluster, findings& out) {
-  for (const auto* node : cluster.nodes()) check_node_disk(*node, out);
+  for (const auto* node : cluster.nodes()) check_node_disk(cluster, *node, out);
   check_apps_space(cluster, out);
   for (const auto& [id, groups] : seen.stalled) {
     out.push_back(

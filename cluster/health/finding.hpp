@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -55,7 +56,7 @@ inline constexpr auto finding_kinds = std::to_array<finding_kind>({
     {"zone_layout", "zone", severity::warning, true},
     {"unknown_replica", "unknown replica"},
 
-    // The names of groups/group_problem.hpp, and one for those that this release does not know.
+    // The names of a replica's problems, and one for those that this release does not know.
     {"not_founded", "not_founded"},
     {"conflict", "conflict", severity::critical},
     {"diverged", "diverged", severity::critical},
@@ -67,6 +68,7 @@ inline constexpr auto finding_kinds = std::to_array<finding_kind>({
     {"unregistered", "unregistered"},
     {"faulty_query", "faulty_query"},
     {"data_differs", "data_differs", severity::critical},
+    {"factory_failed", "factory", severity::critical},
     {"replica_fault", "replica fault", severity::critical},
 
     {"app_stopped", "app"},
@@ -108,6 +110,8 @@ consteval finding_kind kind_named(std::string_view name) {
   return *find_kind(name);
 }
 
+inline constexpr std::size_t listed_groups_max = 256;
+
 struct finding {
   finding_kind kind;
   std::string evidence;
@@ -116,7 +120,7 @@ struct finding {
   raft::node_id node{};
   std::string group{};
   std::string app{};
-  std::vector<std::string> groups{};  ///< if there are several: the first 256
+  std::vector<std::string> groups{};  ///< if there are several: up to listed_groups_max
   std::string actor{};                ///< TYPE/KEY, if `evidence` names one of `app`
 };
 

@@ -122,7 +122,7 @@ remedy remedy_for_unresponsive(node_id id, const cluster_picture& cluster) {
     return fix.offer("it was added with the address of " + node_name(other->id) + ": ",
                      {action::remove_member, id});
   }
-  fix.offer("start it", {action::start_node, id});
+  fix.offer("start " + node_name(id), {action::start_node, id});
   if (!cluster.is_complete_without(id)) return fix.say(", and ").say(no_complete_copy);
   return fix.offer(
       ". The other nodes have all data, so its disk can be replaced as in "

@@ -34,10 +34,9 @@ node_set placed_nodes_where(const placement_summary& placement, Predicate holds)
 /// A finding whose evidence is `what`, followed by the groups.
 finding about(const placement_summary& placement, std::vector<std::string> groups,
               finding_kind kind, const std::string& what, const remedy& fix) {
-  constexpr std::size_t listed_max = 256;
   finding found{kind, what + first_few(groups), fix, {}, groups.front()};
   if (const auto* first = lookup(placement.groups, groups.front())) found.app = first->app;
-  groups.resize(std::min(groups.size(), listed_max));
+  groups.resize(std::min(groups.size(), listed_groups_max));
   found.groups = std::move(groups);
   return found;
 }
@@ -55,6 +54,17 @@ remedy start_or_rescue(const cluster_picture& cluster, const node_set& absent) {
 
 // ---- leaders -----------------------------------------------------------------------------------
 
+/// Whether a kind's group of which no node has reported a replica is being created or removed. A
+/// voter that has the kind and can write starts its replica at once, or reports why it does not.
+bool comes_or_goes(const cluster_picture& cluster, const placed_group& group,
+                   const placed_app& app) {
+  const std::size_t able = std::ranges::count_if(group.voters, [&](node_id id) {
+    const auto* node = cluster.find(id);
+    return node != nullptr && !cannot_write(*node) && std::ranges::count(app.hosts, id) > 0;
+  });
+  return app.is_kind && 2 * able > group.voters.size();
+}
+
 /// The voters of a group that certainly has no leader, and no other finding that says why.
 std::optional<std::vector<node_id>> leaderless_voters(const cluster_picture& cluster,
                                                       const std::string& name) {
@@ -63,9 +73,11 @@ std::optional<std::vector<node_id>> leaderless_voters(const cluster_picture& clu
   const auto* app = placed == nullptr ? nullptr : lookup(cluster.placement().apps, placed->app);
   bool is_run = app != nullptr && !app->hosts.empty();  // otherwise it is unregistered
   auto voters = placed == nullptr ? std::vector<node_id>{} : placed->voters;
+  bool has_replica = false;
   for (const auto* node : cluster.nodes()) {
     const auto* replica = lookup(node->replicas, name);
     if (replica == nullptr) continue;
+    has_replica = true;
     if (!replica->leader.is_none() || replica->is_electing || replica->is_impaired() ||
         (app == nullptr && cluster.is_unready(*node, name))) {
       return std::nullopt;
@@ -73,6 +85,7 @@ std::optional<std::vector<node_id>> leaderless_voters(const cluster_picture& clu
     is_run = is_run || replica->app.empty();
     if (voters.empty()) voters = replica->peers.voters;
   }
+  if (!has_replica && app != nullptr && comes_or_goes(cluster, *placed, *app)) return std::nullopt;
   // The voters that may be running but have not reported could have a leader among themselves.
   const std::size_t unknown = std::ranges::count_if(voters, [&](node_id id) {
     return cluster.find(id) == nullptr && cluster.state_of(id) != node_state::down;
@@ -85,6 +98,7 @@ void check_leaders(const cluster_picture& cluster, findings& out) {
   std::vector<std::string> groups;
   node_set absent;
   node_set without_program;
+  node_set not_started;
   for (const auto& name : cluster.all_groups()) {
     const auto voters = leaderless_voters(cluster, name);
     if (!voters) continue;
@@ -92,7 +106,10 @@ void check_leaders(const cluster_picture& cluster, findings& out) {
     for (const auto id : *voters) {
       const auto* node = cluster.find(id);
       if (cluster.state_of(id) != node_state::up) absent.insert(id);
-      if (node != nullptr && node->unregistered.contains(name)) without_program.insert(id);
+      if (node == nullptr) continue;
+      if (node->unregistered.contains(name)) without_program.insert(id);
+      const auto* replica = lookup(node->replicas, name);
+      if (replica == nullptr || !replica->is_available) not_started.insert(id);
     }
   }
   if (groups.empty()) return;
@@ -102,6 +119,9 @@ void check_leaders(const cluster_picture& cluster, findings& out) {
               action::fix_program, without_program, groups.front());
   } else if (!absent.empty()) {
     fix = start_or_rescue(cluster, absent);
+  } else if (!not_started.empty()) {
+    fix.say("their replicas do not run on " + node_names(not_started) +
+            "; the log there says why: journalctl -u troupe");
   } else {
     fix.offer("check that their voters reach each other", {action::fix_network})
         .ctl(": ", {"placement", "show"});
@@ -151,6 +171,7 @@ void check_planner(const placement_summary& placement, findings& out) {
   }
   std::map<std::string, std::vector<std::string>> lasting;  // groups by message
   for (const auto& wait : placement.waits) {
+    if (wait.group.empty()) continue;
     if (wait.reason == "no_spare_node" || wait.reason == "unsupported_version" ||
         wait.reason == "no_disk_space" || wait.reason == "no_node_in_zones") {
       lasting[wait.message].push_back(wait.group);

@@ -116,11 +116,6 @@ remedy remedy_for_no_majority(const shared_problem& p, const cluster_picture& cl
   return fix;
 }
 
-bool is_kind(const cluster_picture& cluster, const std::string& name) {
-  const auto* app = lookup(cluster.placement().apps, name);
-  return app != nullptr && app->is_kind;
-}
-
 /// Also for all shards of an app, which are removed together.
 remedy remedy_for_unregistered(const shared_problem& p, const cluster_picture& cluster) {
   const auto& name = p.app.empty() ? p.group : p.app;
@@ -207,6 +202,7 @@ void check_problems(const cluster_picture& cluster, findings& out) {
     for (const auto* replicas : {&node->replicas, &node->unregistered}) {
       for (const auto& [name, replica] : *replicas) {
         for (const auto& problem : replica.problems) {
+          if (problem.kind == factory_problem) continue;  // see check_factories()
           const bool is_whole_app = problem.kind == "unregistered" && !replica.app.empty();
           // Each of these entries needs a command of its own.
           const bool has_command = problem.kind == "suspended" || is_in_handler(problem);
@@ -246,14 +242,48 @@ void check_problems(const cluster_picture& cluster, findings& out) {
   }
 }
 
-/// A node that has neither the processor nor data of a group reports nothing about it.
+/// One finding per kind, because a factory that fails for one group often fails for all.
+void check_factories(const cluster_picture& cluster, findings& out) {
+  struct failure {
+    std::string first_why;
+    node_set nodes;
+    std::set<std::string> groups;
+  };
+  std::map<std::string, failure> kinds;
+  for (const auto* node : cluster.nodes()) {
+    for (const auto& [name, replica] : node->replicas) {
+      if (!has_problem(replica, factory_problem)) continue;
+      auto& found = kinds[replica.app];
+      if (found.groups.empty() || name < *found.groups.begin()) {
+        found.first_why = replica.problems.front().message;
+      }
+      found.nodes.insert(node->id);
+      found.groups.insert(name);
+    }
+  }
+  for (const auto& [kind, found] : kinds) {
+    const auto nodes = node_names(found.nodes);
+    std::vector groups(found.groups.begin(), found.groups.end());
+    remedy fix("give the factory what it needs, because a call that fails is repeated; or ");
+    fix.offer("restart " + nodes + " with a fixed program", action::fix_program, found.nodes, kind);
+    out.push_back(
+        {kind_named("factory_failed"),
+         (nodes + " cannot start ").append(first_few(groups)).append(": ") + found.first_why,
+         std::move(fix), *found.nodes.begin(), groups.front(), kind});
+    groups.resize(std::min(groups.size(), listed_groups_max));
+    out.back().groups = std::move(groups);
+  }
+}
+
+/// A node that has neither the processor nor data of a group reports nothing about it. That says
+/// nothing about its program if the directory creates the group: the node may not know of it yet.
 void check_missing_processors(const cluster_picture& cluster, findings& out) {
   for (const auto* node : cluster.nodes()) {
     if (node->replicas.empty() || !cluster.members().contains(node->id)) continue;
     std::vector<std::string> missing;
     for (const auto& name : cluster.led_groups()) {
       if (node->replicas.contains(name) || node->unregistered.contains(name)) continue;
-      missing.push_back(name);
+      if (cluster.leader_of(name)->app.empty()) missing.push_back(name);
     }
     if (missing.empty()) continue;
     out.push_back({kind_named("version"),
@@ -293,6 +323,7 @@ void check_processor_versions(const cluster_picture& cluster, findings& out) {
 
 void check_processors(const cluster_picture& cluster, findings& out) {
   check_problems(cluster, out);
+  check_factories(cluster, out);
   check_missing_processors(cluster, out);
   check_processor_versions(cluster, out);
 }

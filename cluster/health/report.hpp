@@ -35,6 +35,10 @@ struct replica_problem {
   }
 };
 
+/// The problem of a replica that a kind's factory, or its `erased`, keeps from starting. Only
+/// health reports have it, because the node has no replica whose status could.
+inline constexpr std::string_view factory_problem = "factory_failed";
+
 /// A member of a group, as the leader sees it.
 struct member_progress {
   bool responds = true;
@@ -44,7 +48,8 @@ struct member_progress {
 struct replica_report {
   std::string app{};         ///< empty: the group is on every node
   bool is_available = true;  ///< false while it restarts
-  bool is_electing = false;  ///< it has no leader, but for no longer than an election takes
+  /// It has no leader, but for no longer than an election takes, or because it is being removed.
+  bool is_electing = false;
   node_id leader{};
   raft::term term{};
   raft::log_index commit{};
@@ -201,6 +206,8 @@ struct placed_node {
   bool is_registered = true;  ///< false: it was added, but has never run
   bool is_down = false;
   bool is_draining = false;
+  bool is_lost = false;  ///< down for so long that its replicas are rebuilt elsewhere
+  std::uint32_t weight = 1;
 };
 
 struct placed_app {
@@ -218,6 +225,7 @@ struct placed_group {
   node_id leader{};
   raft::configuration peers{};
   std::vector<node_id> caught_up{};
+  std::uint64_t bytes = 0;
 
   bool has_missing_replica = false;
   bool has_zone_majority = false;
@@ -225,6 +233,7 @@ struct placed_group {
   bool is_moving = false;
   std::uint64_t move_age_ms = 0;
   std::vector<node_id> move_targets{};
+  std::string_view move_reason{};  ///< see placement::move_reason
 };
 
 /// A wait of the planner; see placement::wait_reason.
@@ -232,6 +241,7 @@ struct planner_wait {
   std::string group;
   std::string reason;
   std::string message;
+  node_id node{};
 };
 
 struct placement_summary {
@@ -243,6 +253,7 @@ struct placement_summary {
   std::map<std::string, placed_app> apps{};
   std::map<std::string, placed_group> groups{};
   std::vector<planner_wait> waits{};
+  std::uint32_t replicas = 0;  ///< per group, unless its kind has another number
 };
 
 // ---- the cluster -------------------------------------------------------------------------------

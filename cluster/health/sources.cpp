@@ -56,7 +56,9 @@ placed_group placed_group_of(const placement::group_record& group, const placeme
   for (const auto id : group.desired.voters) {
     if (group.move && !placement::has(group.settled_voters, id)) placed.move_targets.push_back(id);
   }
+  if (group.move) placed.move_reason = placement::name_of(group.move->reason);
   if (led == nullptr) return placed;
+  placed.bytes = led->bytes;
   placed.leader = led->leader;
   placed.peers = led->peers;
   placed.caught_up = led->caught_up;
@@ -104,10 +106,12 @@ std::optional<placement_summary> summary_of(node_id source, const placement::dir
   placement_summary summary{.source = source,
                             .is_current = reports.groups.contains(placement::directory_group),
                             .is_enabled = state.mode != placement::placement_mode::disabled,
-                            .is_paused = state.mode == placement::placement_mode::paused};
+                            .is_paused = state.mode == placement::placement_mode::paused,
+                            .replicas = state.replicas};
   for (const auto& [id, node] : state.nodes) {
-    summary.nodes[id] = {node.description.zone, node.has_registered(), node.is_down(),
-                         node.is_draining};
+    summary.nodes[id] = {
+        node.description.zone, node.has_registered(),       node.is_down(),
+        node.is_draining,      state.is_lost(node, now_ms), node.description.weight};
   }
   for (const auto& [name, app] : state.apps) summary.apps[name] = placed_app_of(state, app);
   const placement_faults faults(state);
@@ -118,9 +122,9 @@ std::optional<placement_summary> summary_of(node_id source, const placement::dir
   if (!summary.is_enabled) return summary;
   for (const auto& wait : placement::make_plan(state, reports, now_ms).waits) {
     const auto* group = placement::lookup(state.groups, wait.group);
-    if (group == nullptr) continue;
-    summary.waits.push_back(
-        {group->name, std::string(placement::name_of(wait.reason)), placement::describe(wait)});
+    summary.waits.push_back({group == nullptr ? std::string() : group->name,
+                             std::string(placement::name_of(wait.reason)),
+                             placement::describe(wait), wait.node});
   }
   return summary;
 }

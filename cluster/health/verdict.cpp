@@ -151,7 +151,7 @@ void check_coverage(const survey& seen, const cluster_picture& cluster, findings
     fix.ctl("it is running; add its HTTP address to TROUPE_ENDPOINTS, and ask it directly: ",
             {"doctor"});
     if (node.state == node_state::unknown) {
-      fix = remedy().offer("start it", {action::start_node, id});
+      fix = remedy().offer("start " + node_name(id), {action::start_node, id});
       fix.offer("; if it is running, check the network", {action::fix_network, id});
     }
     out.push_back({kind_named("not_examined"),
@@ -183,8 +183,8 @@ void resume_placement_first(remedy& fix) {
 void offer_check_first(remedy& fix) {
   if (fix.commands.empty() || !fix.commands.front().is_destructive) return;
   remedy check;
-  check.ctl("first check the current state: ", {"status"});
-  fix.text = check.text + "; " + fix.text;
+  check.ctl("check the current state with ", {"status"}).say(", and then run: ");
+  fix.text.insert(fix.text.find(fix.commands.front().line), check.text);
   fix.commands.insert(fix.commands.begin(), check.commands.front());
 }
 
@@ -215,6 +215,11 @@ std::string first_few(const std::vector<std::string>& names) {
 bool mentions(const std::vector<std::string>& reasons, std::string_view text) {
   return std::ranges::any_of(
       reasons, [text](const std::string& reason) { return reason.find(text) != reason.npos; });
+}
+
+bool is_kind(const cluster_picture& cluster, const std::string& name) {
+  const auto* app = lookup(cluster.placement().apps, name);
+  return app != nullptr && app->is_kind;
 }
 
 std::string_view name_of(node_state state) {

@@ -163,7 +163,10 @@ class planner {
       auto done = [all, is_move, how = severity_of(command),
                    success = std::move(success)](const directory_result& outcome) {
         if (outcome.why.code == error_code::ok) {
-          if (is_move) actors::note_event(actors::event_kind::move, success);
+          // The directory's processor sums up the moves of kinds.
+          if (is_move && how != actors::severity::debug) {
+            actors::note_event(actors::event_kind::move, success);
+          }
           return actors::log_as(how, "{}", success);
         }
         actors::log_debug("not applied ({}): {}", success, outcome.why.message);

@@ -52,6 +52,11 @@ std::vector<unaccounted_replica> replica_keeper::unaccounted() const {
   return unaccounted_;
 }
 
+std::vector<failed_start> replica_keeper::failed_starts() const {
+  const auto host = host_.lock();
+  return host ? host->failed_starts() : std::vector<failed_start>{};
+}
+
 replica_keeper::time_point replica_keeper::step(shard_replicas& replicas, time_point now) {
   constexpr std::chrono::milliseconds retry_pause{250};
   auto events = inbox_.take();

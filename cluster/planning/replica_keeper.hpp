@@ -46,6 +46,7 @@ class replica_keeper {
   /// overloaded, shutting_down.
   void after_step(completion done);
   [[nodiscard]] std::vector<unaccounted_replica> unaccounted() const;
+  [[nodiscard]] std::vector<failed_start> failed_starts() const;
   /// Waits for the step in progress, and releases the stores. Idempotent.
   void stop();
 

@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <string>
 #include <vector>
 
 #include "cluster/placement/directory/commands.hpp"
@@ -34,6 +35,13 @@ inline bool is_in_doubt(const group_ids& marked, codec::group_level level) {
   return !marked.empty() && (!is_placeholder || codec::supports(level, codec::feature::shards));
 }
 
+/// A replica that the program's own code keeps from starting.
+struct failed_start {
+  std::string group;
+  std::string kind;
+  std::string why;
+};
+
 /// What shard_replicas needs from its node. Every function may block.
 class replica_host {
  public:
@@ -52,6 +60,8 @@ class replica_host {
   virtual persistence::status raise_level() = 0;
   /// False if another group has the name, or the factory of a kind has failed.
   virtual bool start(raft::group_id id, const persistence::replica_record& shard) = 0;
+  /// Any thread may call this one, and it does not block.
+  [[nodiscard]] virtual std::vector<failed_start> failed_starts() const { return {}; }
   /// The groups that a request has waited for since the last call.
   [[nodiscard]] virtual group_ids take_awaited() { return {}; }
   /// True once these replicas can write no more. False: call it again later.

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/kind_counts.hpp"
 #include "actors/logging.hpp"
 #include "actors/recent_events.hpp"
 #include "codec/status_texts.hpp"
@@ -38,6 +39,7 @@ std::vector<actors::queue_fill> queues_of(const raft::core_status& core, const g
 group_status replica_status::describe(clock::time_point now) const {
   const auto& facts = replica_.facts();
   const auto& spec = replica_.spec;
+  count_led_entries();
   group_status s;
   s.name = spec.name;
   s.id = spec.id;
@@ -67,6 +69,13 @@ group_status replica_status::describe(clock::time_point now) const {
     s.queues = queues_of(s.core, *entry, facts);
   }
   return s;
+}
+
+void replica_status::count_led_entries() const {
+  if (!counted_ || replica_.applied <= *counted_) return;
+  actors::add_to_kind(replica_.spec.app,
+                      {.committed = replica_.applied.value() - counted_->value()});
+  counted_ = replica_.applied;
 }
 
 std::string replica_status::why_not_loaded(const founding_status& founding) const {
@@ -130,9 +139,17 @@ void replica_status::role_changed(const raft::soft_state& soft, bool is_last_lea
                                   clock::time_point now) {
   const bool votes = replica_.core->peers().is_voter(replica_.facts().self);
   if (const auto line = leadership_.changed(soft, votes, is_last_leader_gone, now)) log(*line);
-  if (const auto change = pause_.changed(soft, now)) note_leader_change(replica_.spec.id, *change);
+  const auto& spec = replica_.spec;
+  const auto change = pause_.changed(soft, now);
+  if (change) note_leader_change(spec.id, *change);
+  count_led_entries();
+  counted_.reset();
   if (soft.role == raft::role::leader) {
-    return actors::note_event(actors::event_kind::election, {}, replica_.spec.name);
+    if (spec.is_of_kind) counted_ = replica_.core->commit();
+    // The first leader of a kind's group is part of its creation.
+    if (!change && spec.is_of_kind) return;
+    return actors::note_event(actors::event_kind::election, change ? to_string(change->from) : "",
+                              spec.name, change ? change->pause : std::chrono::milliseconds{});
   }
   lag_.forget();
   if (soft.leader.is_none()) return;

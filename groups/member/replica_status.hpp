@@ -3,6 +3,7 @@
 // Raft.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "groups/member/cluster_agreement.hpp"
@@ -27,6 +28,9 @@ class replica_status {
         membership_(membership),
         reads_(reads),
         read_lag_(lag) {}
+  replica_status(const replica_status&) = delete;
+  replica_status& operator=(const replica_status&) = delete;
+  ~replica_status() { count_led_entries(); }
 
   /// These two also work while the replica is not loaded.
   [[nodiscard]] group_status describe(clock::time_point now) const;
@@ -58,6 +62,8 @@ class replica_status {
  private:
   [[nodiscard]] std::string why_not_loaded(const founding_status& founding) const;
   void log(const story_line& line) const;
+  /// Brings the kind's count up to date. Doing that only on request keeps it off the write path.
+  void count_led_entries() const;
 
   const replica_parts& replica_;
   const cluster_agreement& agreement_;
@@ -69,6 +75,8 @@ class replica_status {
   leader_pause_timer pause_{replica_.facts().self};
   follower_lag lag_;
   recent_longest apply_times_;
+  /// While it leads the group of a kind: the last entry in that kind's count.
+  mutable std::optional<raft::log_index> counted_;
 };
 
 }  // namespace troupe::groups

@@ -70,7 +70,9 @@ nlohmann::ordered_json describe_recent_events() {
                       {"time_ms", event.time_ms},
                       {"value", event.value},
                       {"subjects", event.subjects},
-                      {"count", event.count}});
+                      {"count", event.count},
+                      {"last_ms", event.last_ms}});
+    if (event.longest_pause.count() > 0) events.back()["pause_ms"] = event.longest_pause.count();
   }
   return events;
 }
@@ -118,13 +120,13 @@ nlohmann::ordered_json describe_own_replica(const node_status& node) {
 /// Asking for a replica's status does not wake a quiesced group.
 void reply_with_activity(nlohmann::ordered_json activity, cluster_view& view,
                          const std::string& group, const completion& done) {
-  const auto reply = [done](const nlohmann::ordered_json& whole) {
-    done(troupe::response{raft::bytes(json_answer(whole).body), {}, {}});
-  };
-  if (group.empty()) return reply(activity);
-  view.status_of(group, [reply, activity = std::move(activity)](const node_status& node) mutable {
-    activity["replica"] = describe_own_replica(node);
-    reply(activity);
+  view.status_of(group, [done, has_group = !group.empty(),
+                         activity = std::move(activity)](const node_status& node) mutable {
+    for (const auto& [stage, took] : node.write_stages) {
+      if (std::string_view(stage) == "total") activity["writes"] = took.counts;
+    }
+    if (has_group) activity["replica"] = describe_own_replica(node);
+    done(troupe::response{raft::bytes(json_answer(activity).body), {}, {}});
   });
 }
 

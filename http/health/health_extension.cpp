@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "http/health/overview_route.hpp"
 #include "http/health/verdict_json.hpp"
 #include "http/metrics/families.hpp"
 #include "http/wire/json_answer.hpp"
@@ -129,6 +130,7 @@ extension health_extension(const surveyor_ptr& surveyor) {
         call->respond(describe_health(seen, verdict));
       });
     });
+    add_overview_route(routes, surveyor);
     routes.add("GET", "/admin/v1/nodes/{id}/can-stop",
                [surveyor](const exchange_ptr& call, const std::string& id) {
                  show_stop(surveyor, call, id);

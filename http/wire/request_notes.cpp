@@ -6,7 +6,9 @@
 #include <string_view>
 
 #include "actors/recent_events.hpp"
+#include "codec/group_name.hpp"
 #include "http/wire/request_counts.hpp"
+#include "http/wire/text_forms.hpp"
 
 namespace troupe::http {
 namespace {
@@ -20,11 +22,19 @@ bool is_operators_change(std::string_view path) {
          std::ranges::none_of(endings, [path](const char* end) { return path.ends_with(end); });
 }
 
+bool is_group_of_kind(std::string_view path) {
+  constexpr std::string_view groups = "/admin/v1/groups/";
+  if (!path.starts_with(groups)) return false;
+  const auto name = percent_decode(path.substr(groups.size())).value_or("");
+  return !codec::kind_named_by(codec::split_exact_name(name).name).empty();
+}
+
 }  // namespace
 
 void note_command(const exchange& call, unsigned status) {
   const auto& r = call.request();
   if (outcome_of_status(status) != request_outcome::ok || !is_operators_change(r.path)) return;
+  if (is_group_of_kind(r.path)) return;  // the directory sums up creations and removals
   if (r.method != "POST" && r.method != "PUT" && r.method != "DELETE") return;
   actors::note_event(actors::event_kind::command, std::string(r.method).append(" ").append(r.path),
                      call.user());

@@ -7,6 +7,7 @@
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/group_problems.hpp"
 #include "apps/ctl/placement/placed_groups.hpp"
+#include "apps/ctl/placement/reasons.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
 #include "codec/short_listing.hpp"
@@ -21,6 +22,7 @@ using nlohmann::json;
 struct group_arguments {
   std::string group;
   std::string to;  ///< of a transfer
+  bool lists_largest = false;
 };
 
 /// "2 at 127.0.0.1:7102", or "none".
@@ -83,7 +85,23 @@ outcome list_kind(session& s, const std::string& kind) {
   return {};
 }
 
+outcome list_largest(session& s, const std::string& kind) {
+  const auto answer = send_for_json(
+      s, {"GET", "/admin/v1/overview?limit=0&of=" + http::percent_encode(kind), {}, {}});
+  if (!answer) return raft::unexpected<failure>(answer.error());
+  if (s.output == output_format::json) return report(s, {{"groups", answer->at("largest")}}, {});
+  table lines({"GROUP", "KIB", "LEADER", "VOTERS"});
+  for (const auto& group : answer->at("largest")) {
+    const auto kib = (group.at("bytes").get<std::uint64_t>() + 1023) / 1024;
+    lines.add({cell(group.at("name")), std::to_string(kib), cell(group.at("leader")),
+               id_list(group.at("voters"))});
+  }
+  lines.print(std::cout);
+  return {};
+}
+
 outcome group_list(session& s, const group_arguments& arguments) {
+  if (arguments.lists_largest) return list_largest(s, arguments.group);
   if (!arguments.group.empty()) return list_kind(s, arguments.group);
   auto answer = send_for_json(s, {"GET", "/admin/v1/groups", {}, {}});
   if (!answer) return raft::unexpected<failure>(answer.error());
@@ -160,7 +178,8 @@ outcome group_remove(session& s, const group_arguments& arguments) {
 }
 
 outcome leader_transfer(session& s, const group_arguments& arguments) {
-  const auto& [group, to] = arguments;
+  const auto& group = arguments.group;
+  const auto& to = arguments.to;
   const auto answer = send_for_json(s, {"POST",
                                         group_target(group) + "/transfer",
                                         json{{"to", to}}.dump(),
@@ -210,6 +229,8 @@ void add_group_commands(CLI::App& app, command& selected) {
   const auto [list, listed] =
       add_command(*group, "list", "list all groups, as seen by one node", selected, group_list);
   list->add_option("kind", listed->group, "list the names of this kind's groups instead");
+  list->add_flag("--largest", listed->lists_largest,
+                 "list the ten largest groups, of the kind if one is given");
   const auto [create, created] = add_command(
       *group, "create", "create a group of a kind, unless it exists", selected, group_create);
   create->add_option("group", created->group, "KIND:KEY, such as tenant:acme")->required();

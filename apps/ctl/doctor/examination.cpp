@@ -326,6 +326,7 @@ health::placed_group placed_group_in(const json& group) {
                               .voters = ids_in(group, "voters"),
                               .leader = raft::node_id{number_in(group, "leader")},
                               .caught_up = ids_in(group, "caught_up"),
+                              .bytes = number_in(group, "bytes"),
                               .has_missing_replica = has_fault("missing_replica"),
                               .has_zone_majority = has_fault("zone_majority"),
                               .is_misplaced = has_fault("misplaced"),

@@ -38,6 +38,16 @@ bool includes(const json& verdict, const contacted_node& node) {
   });
 }
 
+/// No other route shows a factory that fails, so that finding is kept from a node's verdict.
+json with_failed_factories(json examined, const json& of_node) {
+  for (const auto& found : of_node.is_null() ? json() : of_node.at("findings")) {
+    if (cell(found.at("kind")) != health::factory_problem) continue;
+    examined.at("findings").push_back(found);
+    examined["status"] = found.at("severity");
+  }
+  return examined;
+}
+
 }  // namespace
 
 raft::expected<json, failure> health_verdict(session s) {
@@ -57,7 +67,7 @@ raft::expected<json, failure> health_verdict(session s) {
   const auto is_included = [&verdict](const auto& node) { return includes(verdict, node); };
   if (verdict.is_null() || !seen.denied.empty() || !std::ranges::all_of(*nodes, is_included)) {
     examine_nodes(s, *nodes, seen);
-    return http::describe_verdict<json>(health::diagnose(seen));
+    return with_failed_factories(http::describe_verdict<json>(health::diagnose(seen)), verdict);
   }
   const auto own = http::describe_verdict<json>(health::diagnose(seen)).at("findings");
   auto& findings = verdict.at("findings");

@@ -42,7 +42,12 @@ std::vector<fault> faults_of_nodes() {
       [](survey& s) { s.nodes[1].settings["level-max"] = "0"; },
       [](survey& s) { s.nodes[1].level = 2; },
       [](survey& s) { s.nodes[1].unaccounted = {"old:1"}; },
-      [](survey& s) { s.nodes[1].replicas["a"].problems = {{"of_a_later_release", "why"}}; },
+      [](survey& s) {
+        s.nodes[1].replicas["a"].problems = {{"of_a_later_release", "why"}};
+      },
+      [](survey& s) {
+        s.nodes[1].replicas["t:a"].problems = {{"factory_failed", "why"}};
+      },
       [](survey& s) {
         for (auto& node : s.nodes) node.unregistered["old:0"] = {.app = "old"};
         for (auto& node : s.nodes) node.unregistered["old:0"].problems = {{"unregistered", ""}};

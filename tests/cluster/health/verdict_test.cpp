@@ -169,7 +169,8 @@ TEST_CASE("a member that was added with another's address is to be removed, not 
   auto seen = healthy();
   kill(seen, three);
   seen.nodes[0].addresses[three] = "h:2";
-  CHECK_THAT(only_finding(seen), Contains("the address of node 2: troupectl member remove 3"));
+  CHECK_THAT(only_finding(seen),
+             Contains("the address of node 2: ") && Contains("run: troupectl member remove 3"));
 }
 
 TEST_CASE("of two nodes that reject each other, the one outside the cluster is blamed") {
@@ -478,7 +479,7 @@ TEST_CASE("a node that runs without its data is not merely to be started") {
     seen.nodes[0].rejections = {{two, "h:2", false, "lost_data", "other data"}};
     auto leaderless = seen;
     for (auto& node : leaderless.nodes) lose_leader(node, "shop:0");
-    CHECK_THAT(lines_of(leaderless), Contains("status; start node 2 with the previous data"));
+    CHECK_THAT(lines_of(leaderless), Contains("shop:0; start node 2 with the previous data"));
   }
   CHECK_THAT(lines_of(seen), Contains("missing replica: shop:0; to see what the repair waits"));
 }

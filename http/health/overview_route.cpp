@@ -1,0 +1,278 @@
+#include "http/health/overview_route.hpp"
+
+#include <algorithm>
+#include <cmath>
+#include <map>
+#include <mutex>
+#include <optional>
+#include <utility>
+
+#include "http/health/write_rates.hpp"
+#include "http/query_string.hpp"
+#include "http/wire/json_answer.hpp"
+#include "http/wire/text_forms.hpp"
+
+namespace troupe::http {
+namespace {
+
+using overview_json = nlohmann::ordered_json;
+
+constexpr std::uint64_t overview_rows_max = 500;
+constexpr std::size_t ranked_rows_max = 10;
+constexpr std::size_t waiting_names_max = 5;
+
+struct overview_query {
+  std::string of;  ///< a kind or an app; empty for all groups
+  std::string contains;
+  std::string only;
+  std::uint64_t offset = 0;
+  std::uint64_t limit = 0;
+
+  [[nodiscard]] bool lists(const health::group_row& row) const {
+    if (row.name.find(contains) == std::string::npos) return false;
+    if (only == "missing_replica") return row.has_missing_replica;
+    if (only == "leaderless") return row.is_leaderless;
+    return only != "moving" || !row.move_reason.empty();
+  }
+};
+
+or_refusal<overview_query> read_overview_query(const request& asked) {
+  parameters given;
+  if (!given.add_form(asked.query))
+    return malformed_part("query: has a malformed percent-encoding");
+  const auto text = [&](const char* name) { return std::string(given.find(name).value_or("")); };
+  const auto offset = parse_number(given.find("offset").value_or("0"), 0, UINT32_MAX);
+  if (!offset) return malformed_part("offset: is not a number, such as 0 or 50");
+  const auto limit = parse_number(given.find("limit").value_or("50"), 0, overview_rows_max);
+  if (!limit) return malformed_part("limit: is not a number from 0 to 500");
+  const auto only = text("only");
+  if (!only.empty() && only != "missing_replica" && only != "leaderless" && only != "moving") {
+    return malformed_part("only: must be missing_replica, leaderless or moving");
+  }
+  return overview_query{text("of"), text("contains"), only, *offset, *limit};
+}
+
+struct rated_row {
+  const health::group_row* group;
+  std::optional<double> rate;
+};
+using rated_rows = std::vector<rated_row>;
+
+overview_json rate_as_json(std::optional<double> rate) {
+  return rate ? overview_json(std::round(*rate * 10) / 10) : overview_json();
+}
+
+// ---- counts ------------------------------------------------------------------------------------
+
+struct group_counts {
+  std::uint64_t groups = 0;
+  std::uint64_t missing_replica = 0;
+  std::uint64_t leaderless = 0;
+  std::uint64_t moving = 0;
+  std::uint64_t bytes = 0;
+  std::optional<double> rate;
+
+  void add(const rated_row& row) {
+    ++groups;
+    missing_replica += row.group->has_missing_replica ? 1 : 0;
+    leaderless += row.group->is_leaderless ? 1 : 0;
+    moving += row.group->move_reason.empty() ? 0 : 1;
+    bytes += row.group->bytes;
+    if (row.rate) rate = rate.value_or(0) + *row.rate;
+  }
+
+  [[nodiscard]] overview_json added_to(overview_json out) const {
+    out.update({{"groups", groups},
+                {"missing_replica", missing_replica},
+                {"leaderless", leaderless},
+                {"moving", moving},
+                {"bytes", bytes},
+                {"writes_per_second", rate_as_json(rate)}});
+    return out;
+  }
+};
+
+void add_group_counts(overview_json& out, const health::placement_summary& placement,
+                      const rated_rows& rows) {
+  group_counts total;
+  std::map<std::string_view, group_counts> by_app;
+  for (const auto& row : rows) {
+    total.add(row);
+    by_app[row.group->app].add(row);
+  }
+  out["total"] = total.added_to(overview_json::object());
+  out["kinds"] = overview_json::array();
+  out["apps"] = overview_json::array();
+  for (const auto& [name, app] : placement.apps) {
+    out[app.is_kind ? "kinds" : "apps"].push_back(by_app[name].added_to({{"name", name}}));
+  }
+}
+
+overview_json count_by_node(const health::cluster_picture& cluster, const rated_rows& rows) {
+  struct share {
+    std::uint64_t replicas = 0;
+    std::uint64_t leaders = 0;
+    std::uint64_t arriving = 0;
+    std::uint64_t leaving = 0;
+    std::uint64_t bytes = 0;
+  };
+  std::map<raft::node_id, share> shares;
+  for (const auto& [id, node] : cluster.states()) shares.try_emplace(id);
+  for (const auto& [id, node] : cluster.placement().nodes) shares.try_emplace(id);
+  for (const auto& [group, rate] : rows) {
+    for (const auto* members : {&group->voters, &group->learners}) {
+      for (const auto id : *members) {
+        ++shares[id].replicas;
+        shares[id].bytes += group->bytes;
+      }
+    }
+    for (const auto id : group->arriving) ++shares[id].arriving;
+    for (const auto id : group->leaving) ++shares[id].leaving;
+    if (!group->leader.is_none()) ++shares[group->leader].leaders;
+  }
+  auto nodes = overview_json::array();
+  for (const auto& [id, held] : shares) {
+    const auto* known = health::lookup(cluster.placement().nodes, id);
+    const auto placed = known == nullptr ? health::placed_node{} : *known;
+    const auto* report = cluster.find(id);
+    const bool has_disk = report != nullptr && report->machine.disk_bytes != 0;
+    nodes.push_back(
+        {{"id", id.value()},
+         {"state", name_of(cluster.state_of(id))},
+         {"zone", placed.zone},
+         {"weight", placed.weight},
+         {"joining", !placed.is_registered},
+         {"draining", placed.is_draining},
+         {"lost", placed.is_lost},
+         {"replicas", held.replicas},
+         {"leaders", held.leaders},
+         {"arriving", held.arriving},
+         {"leaving", held.leaving},
+         {"bytes", held.bytes},
+         {"disk_bytes", has_disk ? overview_json(report->machine.disk_bytes) : overview_json()},
+         {"disk_free_bytes",
+          has_disk ? overview_json(report->machine.disk_free_bytes) : overview_json()}});
+  }
+  return nodes;
+}
+
+/// One element per reason and node.
+overview_json count_waits(const health::placement_summary& placement) {
+  std::map<std::pair<std::string_view, raft::node_id>, std::vector<std::string_view>> merged;
+  for (const auto& wait : placement.waits) {
+    if (wait.reason == "move_in_progress") continue;
+    auto& groups = merged[{wait.reason, wait.node}];
+    if (!wait.group.empty()) groups.emplace_back(wait.group);
+  }
+  auto waits = overview_json::array();
+  for (auto& [cause, groups] : merged) {
+    const auto& [reason, node] = cause;
+    const auto count = groups.size();
+    std::ranges::sort(groups);
+    groups.resize(std::min(count, waiting_names_max));
+    waits.push_back({{"reason", reason},
+                     {"node", node.is_none() ? overview_json() : overview_json(node.value())},
+                     {"count", count},
+                     {"groups", groups}});
+  }
+  return waits;
+}
+
+// ---- lists -------------------------------------------------------------------------------------
+
+/// Omits what is empty or false, which holds for most members of most rows.
+overview_json describe_row(const rated_row& row) {
+  const auto& group = *row.group;
+  overview_json out{{"name", group.name}};
+  if (!group.app.empty()) out[group.is_of_kind ? "kind" : "app"] = group.app;
+  out["leader"] = group.leader.is_none() ? overview_json() : overview_json(group.leader.value());
+  out["voters"] = overview_json::array();
+  for (const auto& [name, nodes] : {std::pair{"voters", &group.voters},
+                                    {"learners", &group.learners},
+                                    {"out_of_service", &group.out_of_service},
+                                    {"arriving", &group.arriving},
+                                    {"leaving", &group.leaving}}) {
+    for (const auto id : *nodes) out[name].push_back(id.value());
+  }
+  if (!group.move_reason.empty()) out["move"] = group.move_reason;
+  if (group.has_missing_replica) out["missing_replica"] = true;
+  if (group.is_leaderless) out["leaderless"] = true;
+  out["bytes"] = group.bytes;
+  out["writes_per_second"] = rate_as_json(row.rate);
+  return out;
+}
+
+/// The first rows by `measure`, without those for which it is zero.
+template <class Measure>
+overview_json ranked_by(rated_rows rows, Measure measure) {
+  std::erase_if(rows, [&](const rated_row& row) { return measure(row) == 0; });
+  std::ranges::stable_sort(rows, std::greater{}, measure);
+  rows.resize(std::min(rows.size(), ranked_rows_max));
+  auto ranked = overview_json::array();
+  for (const auto& row : rows) ranked.push_back(describe_row(row));
+  return ranked;
+}
+
+void add_group_lists(overview_json& out, const rated_rows& rows, const overview_query& query) {
+  std::uint64_t matching = 0;
+  auto page = overview_json::array();
+  for (const auto& row : rows) {
+    if (!query.lists(*row.group)) continue;
+    if (matching++ >= query.offset && page.size() < query.limit) page.push_back(describe_row(row));
+  }
+  out["matching"] = matching;
+  out["groups"] = std::move(page);
+  out["largest"] = ranked_by(rows, [](const rated_row& row) { return row.group->bytes; });
+  out["busiest"] = ranked_by(rows, [](const rated_row& row) { return row.rate.value_or(0); });
+}
+
+// ---- the route ---------------------------------------------------------------------------------
+
+struct shared_rates {
+  std::mutex guard;
+  write_rates rates;
+};
+
+response describe_overview(const health::survey& seen, const overview_query& query,
+                           shared_rates& shared) {
+  const health::cluster_picture cluster(seen);
+  const auto& placement = cluster.placement();
+  if (!query.of.empty() && !placement.apps.contains(query.of)) {
+    return answer_of({error_code::unknown_group, "there is no kind or app " + query.of, {}});
+  }
+  const auto table = health::group_table(cluster);
+  std::unique_lock lock(shared.guard);
+  const auto rates = shared.rates.update(table, std::chrono::steady_clock::now());
+  lock.unlock();
+  rated_rows rows;
+  rows.reserve(table.size());
+  for (std::size_t i = 0; i < table.size(); ++i) rows.push_back({&table[i], rates[i]});
+
+  const auto* mode = placement.is_paused ? "paused" : "running";
+  overview_json out{{"placement", placement.is_enabled ? mode : "disabled"},
+                    {"replicas", placement.replicas},
+                    {"current", placement.is_current}};
+  add_group_counts(out, placement, rows);
+  out["waits"] = count_waits(placement);
+  std::erase_if(rows, [&](auto& row) { return !query.of.empty() && row.group->app != query.of; });
+  out["nodes"] = count_by_node(cluster, rows);
+  add_group_lists(out, rows, query);
+  return json_answer(out);
+}
+
+}  // namespace
+
+void add_overview_route(router& routes, const std::shared_ptr<groups::health_surveyor>& surveyor) {
+  routes.add("GET", "/admin/v1/overview",
+             [surveyor, rates = std::make_shared<shared_rates>()](const exchange_ptr& call,
+                                                                  const std::string&) {
+               auto query = read_overview_query(call->request());
+               if (!query) return call->respond(query.error());
+               surveyor->survey(false, [call, rates, query = *std::move(query)](
+                                           const health::survey& seen, const health::verdict&) {
+                 call->respond(describe_overview(seen, query, *rates));
+               });
+             });
+}
+
+}  // namespace troupe::http

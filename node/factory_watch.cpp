@@ -1,0 +1,44 @@
+#include "node/factory_watch.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+namespace troupe::groups {
+
+void factory_watch::enter(failed_start call) {
+  const std::lock_guard lock(guard_);
+  running_ = std::move(call);
+  running_since_ = actors::clock::now();
+}
+
+void factory_watch::leave() {
+  const std::lock_guard lock(guard_);
+  running_.reset();
+}
+
+bool factory_watch::fail(raft::group_id id, failed_start failure) {
+  constexpr std::size_t message_bytes_max = 200;
+  failure.why.resize(std::min(failure.why.size(), message_bytes_max));
+  const std::lock_guard lock(guard_);
+  return failed_.insert_or_assign(id, std::move(failure)).second;
+}
+
+void factory_watch::forget(raft::group_id id) {
+  const std::lock_guard lock(guard_);
+  failed_.erase(id);
+}
+
+std::vector<failed_start> factory_watch::failures() const {
+  constexpr std::chrono::seconds call_time_max{10};
+  const std::lock_guard lock(guard_);
+  std::vector<failed_start> all;
+  if (running_ && actors::clock::now() - running_since_ > call_time_max) {
+    all.push_back(*running_);
+    all.back().why += " has not returned for over 10 s, so no other replica can start either";
+  }
+  for (const auto& [id, failure] : failed_) all.push_back(failure);
+  return all;
+}
+
+}  // namespace troupe::groups

@@ -1,0 +1,40 @@
+// factory_watch: remembers which calls of a kind's factory have failed, and which call of the
+// program's code is running, so that a health report can name the cause of a replica that does not
+// start. Independent of how they are reported. Thread-safe.
+//
+// Limit: one message of at most 200 bytes for each replica that the node should have.
+#pragma once
+
+#include <map>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "actors/result.hpp"
+#include "cluster/planning/shard_replicas.hpp"
+
+namespace troupe::groups {
+
+class factory_watch {
+ public:
+  /// Until leave(). `call.why` names the function. One thread makes all calls, so one that hangs
+  /// keeps every other replica from starting too.
+  void enter(failed_start call);
+  void leave();
+
+  /// False if the group's last attempt has failed too.
+  bool fail(raft::group_id id, failed_start failure);
+  void forget(raft::group_id id);
+
+  /// Includes a call that has run for over 10 s.
+  [[nodiscard]] std::vector<failed_start> failures() const;
+
+ private:
+  mutable std::mutex guard_;
+  std::map<raft::group_id, failed_start> failed_;
+  std::optional<failed_start> running_;
+  actors::clock::time_point running_since_;
+};
+
+}  // namespace troupe::groups

@@ -1,0 +1,125 @@
+// The health rules and the table of groups, for groups that come and go.
+#include "cluster/health/group_table.hpp"
+#include "tests/cluster/health/surveys.hpp"
+
+namespace troupe::health::testing {
+namespace {
+
+using Catch::Contains;
+
+/// healthy(), with the kind tenant and its group tenant:a.
+survey with_tenant(bool is_placed) {
+  auto seen = healthy();
+  add_group(seen, "tenant:a", "tenant");
+  const std::vector all{one, two, three};
+  seen.placement = {.source = one,
+                    .is_enabled = is_placed,
+                    .nodes = {{one, {}}, {two, {}}, {three, {}}},
+                    .apps = {{"tenant", {all, 1, {}, true}}},
+                    .groups = {{"tenant:a", {"tenant", all, all}}}};
+  return seen;
+}
+
+void add_to_directory(survey& seen, const std::string& name) {
+  seen.placement->groups[name] = seen.placement->groups.at("tenant:a");
+}
+
+group_row row_named(const survey& seen, const std::string& name) {
+  const auto rows = group_table(cluster_picture(seen));
+  const auto found = std::ranges::find(rows, name, &group_row::name);
+  REQUIRE(found != rows.end());
+  return *found;
+}
+
+TEST_CASE("a kind's group is no fault at any moment of its creation or removal") {
+  auto seen = with_tenant(GENERATE(false, true));
+  const auto started = GENERATE(0, 1, 2, 3);  // how many nodes have a replica
+  const bool has_leader = GENERATE(false, true);
+  if (GENERATE(false, true)) add_to_directory(seen, "tenant:new");
+  add_group(seen, "tenant:new", "tenant");
+  for (auto& node : seen.nodes) {
+    if (std::cmp_greater(node.id.value(), started)) {
+      node.replicas.erase("tenant:new");
+    } else if (!has_leader) {
+      node.replicas["tenant:new"] = {.app = "tenant", .is_electing = true};
+    }
+  }
+  CHECK(lines_of(seen).empty());
+  for (const auto& row : group_table(cluster_picture(seen))) {
+    CHECK((!row.is_leaderless && !row.has_missing_replica));
+  }
+}
+
+TEST_CASE("a kind's group without a leader is a fault once that lasts or has a cause") {
+  auto seen = with_tenant(true);
+  add_to_directory(seen, "tenant:new");
+  SECTION("its replicas have waited for longer than an election") {
+    for (auto& node : seen.nodes) node.replicas["tenant:new"] = {.app = "tenant"};
+    CHECK_THAT(only_finding(seen), Contains("no_leader") && Contains("reach each other"));
+  }
+  SECTION("only one replica runs") {
+    seen.nodes[0].replicas["tenant:new"] = {.app = "tenant"};
+    CHECK_THAT(only_finding(seen), Contains("do not run on nodes 2, 3"));
+  }
+  SECTION("most of its voters cannot write") {
+    seen.nodes[1].machine.is_disk_full = seen.nodes[2].machine.is_disk_full = true;
+    CHECK_THAT(lines_of(seen), Contains("groups without a leader: tenant:new"));
+  }
+  CHECK(row_named(seen, "tenant:new").is_leaderless);
+}
+
+TEST_CASE("a factory that fails for many groups is one finding, with its exception") {
+  auto seen = with_tenant(GENERATE(false, true));
+  for (int i = 100; i < 400; ++i) {
+    const auto name = "tenant:" + std::to_string(i);
+    add_to_directory(seen, name);
+    for (auto& node : seen.nodes) {
+      node.replicas[name] = {.app = "tenant",
+                             .is_available = false,
+                             .problems = {{"factory_failed", "the factory threw: " + name}}};
+    }
+  }
+  CHECK_THAT(only_finding(seen),
+             Contains("factory_failed: nodes 1, 2, 3 cannot start tenant:100, tenant:101, "
+                      "tenant:102 and 297 more: the factory threw: tenant:100;"));
+}
+
+TEST_CASE("on a full disk, no remedy removes a whole kind, and looking comes before removing") {
+  auto seen = with_tenant(false);
+  add_group(seen, "tenant:b", "tenant");
+  add_to_directory(seen, "tenant:b");
+  seen.placement->groups.at("tenant:a").bytes = 1'000;
+  for (auto& node : seen.nodes) node.machine.is_disk_full = true;
+  CHECK_THAT(lines_of(seen), !Contains("troupectl app"));
+  const auto commands = diagnose(seen).findings.back().remedy.commands;
+  REQUIRE(commands.size() == 2);
+  CHECK(commands[0].line == "troupectl group list tenant --largest");
+  CHECK(commands[1].line == "troupectl group remove tenant:a");
+  CHECK(commands[1].is_destructive);
+}
+
+TEST_CASE("a group's row has no leader while its followers still name a dead one") {
+  auto seen = with_tenant(true);
+  kill(seen, one);
+  seen.placement->source = two;
+  const auto row = row_named(seen, "tenant:a");
+  CHECK((row.is_leaderless && row.has_missing_replica));
+  CHECK(row.out_of_service == std::vector{one});
+}
+
+TEST_CASE("a group's row is missing a replica until the repair has ended") {
+  auto seen = with_tenant(true);
+  kill(seen, three);
+  auto& group = seen.placement->groups.at("tenant:a");
+  group.voters = {one, two, four};
+  group.possible_voters = {one, two, three, four};
+  group.move_targets = {four};
+  const auto row = row_named(seen, "tenant:a");
+  CHECK(row.has_missing_replica);
+  CHECK(row.voters == std::vector{one, two, three});
+  CHECK(row.arriving == std::vector{four});
+  CHECK(row.leaving == std::vector{three});
+}
+
+}  // namespace
+}  // namespace troupe::health::testing
