@@ -44,7 +44,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.kind }}: troupectl doctor has the evidence and the remedy"
-      # These are normal during a rolling upgrade, or while shards move.
+      # These are normal during a rolling upgrade, or while groups move.
       - alert: TroupeChangeUnfinished
         expr: >
           max by (job, cluster, namespace, kind) (troupe_health_findings{
@@ -75,6 +75,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "the processor of group {{ $labels.group }} throws exceptions on {{ $labels.instance }}: see its log"
+      # The groups of a kind have no series of their own, so these rules read the kind's.
+      - alert: TroupeKindThrows
+        expr: increase(troupe_kind_processor_exceptions_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "a processor of kind {{ $labels.kind }} throws exceptions on {{ $labels.instance }}: its log names the group"
+      - alert: TroupeKindBehind
+        expr: max by (job, cluster, namespace, kind) (troupe_kind_lag_entries) > 10000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "a replica of kind {{ $labels.kind }} is {{ $value }} entries behind: see troupectl doctor"
       - alert: TroupeReplicaBehind
         expr: >
           max by (job, cluster, namespace, group) (troupe_group_commit_index)

@@ -1,5 +1,6 @@
 #include "http/admin/kind_sums.hpp"
 
+#include <algorithm>
 #include <set>
 
 #include "codec/short_listing.hpp"
@@ -16,11 +17,24 @@ bool stays_leaderless(const group_status& group) {
   return group.core.soft.leader.is_none() && group.leaderless >= std::chrono::seconds{1};
 }
 
+/// The committed entries that this replica has not applied, or that a voter which it leads does not
+/// have. A voter whose node is unreachable is not behind but down.
+std::uint64_t lag_of(const node_status& node, const raft::core_status& core) {
+  auto slowest = std::min(core.applied, core.commit);
+  for (const auto& follower : core.progress) {
+    // A new leader does not know its followers' logs yet.
+    const bool is_known =
+        !follower.match.is_none() && std::ranges::count(node.unreachable, follower.id) == 0;
+    if (is_known && core.peers.is_voter(follower.id)) slowest = std::min(slowest, follower.match);
+  }
+  return core.commit.value() - slowest.value();
+}
+
 }  // namespace
 
 kind_sums sum_up_kinds(const node_status& node) {
   kind_sums sums;
-  const auto count = [&sums](const group_status& group) {
+  const auto count = [&](const group_status& group) {
     if (!group.is_of_kind) return;
     auto& sum = sums[group.app];
     ++sum.replicas;
@@ -28,6 +42,8 @@ kind_sums sum_up_kinds(const node_status& node) {
     sum.leaderless += stays_leaderless(group) ? 1 : 0;
     sum.with_problem += has_problem(group) ? 1 : 0;
     sum.pending_proposals += group.pending_proposals;
+    sum.lag_entries = std::max(sum.lag_entries, lag_of(node, group.core));
+    sum.apply_longest = std::max(sum.apply_longest, group.apply_longest);
   };
   for (const auto& group : node.groups) count(group);
   for (const auto& group : node.unregistered) count(group.stored);

@@ -2,6 +2,7 @@
 // with their number. Pure, and independent of the format.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <string>
@@ -16,6 +17,9 @@ struct kind_sum {
   std::uint64_t leaderless = 0;
   std::uint64_t with_problem = 0;
   std::uint64_t pending_proposals = 0;
+  // The highest of any one replica.
+  std::uint64_t lag_entries = 0;
+  std::chrono::nanoseconds apply_longest{};
 };
 using kind_sums = std::map<std::string, kind_sum>;
 

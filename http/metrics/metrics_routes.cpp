@@ -12,6 +12,7 @@
 #include "codec/release.hpp"
 #include "http/admin/kind_sums.hpp"
 #include "http/metrics/families.hpp"
+#include "http/metrics/kind_metrics.hpp"
 #include "http/metrics/metrics_sources.hpp"
 #include "http/metrics/process_figures.hpp"
 #include "http/routes.hpp"
@@ -154,26 +155,6 @@ MetricFamily exception_family(const node_status& node) {
   return f;
 }
 
-constexpr metric_of<kind_sum> figures_of_kinds[] = {
-    {"troupe_kind_replicas", "Replicas of the kind's groups on this node", gauge,
-     [](const auto& k) { return number(k.replicas); }},
-    {"troupe_kind_leaders", "Groups of the kind that this node leads", gauge,
-     [](const auto& k) { return number(k.led); }},
-    {"troupe_kind_leaderless", "Those of its replicas that have known no leader for a second",
-     gauge, [](const auto& k) { return number(k.leaderless); }},
-    {"troupe_kind_problems", "Those of its replicas that have a problem", gauge,
-     [](const auto& k) { return number(k.with_problem); }},
-    {"troupe_kind_pending_proposals", "Writes to the kind's groups that wait for a response", gauge,
-     [](const auto& k) { return number(k.pending_proposals); }},
-};
-
-void add_kinds(std::vector<MetricFamily>& all, const kind_sums& kinds) {
-  for (const auto& figure : figures_of_kinds) {
-    auto& family = all.emplace_back(gauges(figure.name, figure.help));
-    for (const auto& [name, sum] : kinds) add(family, {{"kind", name}}, figure.read(sum));
-  }
-}
-
 // ---- the process and its clients ---------------------------------------------------------------
 
 /// Under the names that Prometheus's own clients give them.
@@ -298,7 +279,7 @@ std::string text_of(const node_status& node, const metrics_sources& from) {
   auto all = families_of_groups(listed);
   all.push_back(problem_family(listed));
   all.push_back(exception_family(listed));
-  add_kinds(all, sum_up_kinds(node));
+  add_kind_metrics(node, all);
   if (!node.write_stages.empty()) all.push_back(write_stages_of(node));
   all.push_back(made_way_of(node));
   add_machine(all, from.options);

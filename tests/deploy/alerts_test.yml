@@ -118,6 +118,25 @@ tests:
           - exp_labels: {severity: warning, group: orders, instance: a}
             exp_annotations: {summary: "the processor of group orders throws exceptions on a: see its log"}
       - {eval_time: 20m, alertname: TroupeProcessorThrows, exp_alerts: []}
+  - name: a kind alerts for new exceptions, and for a lag that lasts
+    interval: 1m
+    input_series:
+      - {series: 'troupe_kind_processor_exceptions_total{kind="tenant",instance="a"}', values: "0x3 2x20"}
+      - {series: 'troupe_kind_lag_entries{kind="tenant",instance="a"}', values: "20000x3 0x3 20000x20"}
+      - {series: 'troupe_kind_lag_entries{kind="tenant",instance="b"}', values: "0x28"}
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: TroupeKindThrows
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: tenant, instance: a}
+            exp_annotations: {summary: "a processor of kind tenant throws exceptions on a: its log names the group"}
+      - {eval_time: 20m, alertname: TroupeKindThrows, exp_alerts: []}
+      - {eval_time: 10m, alertname: TroupeKindBehind, exp_alerts: []}
+      - eval_time: 15m
+        alertname: TroupeKindBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, kind: tenant}
+            exp_annotations: {summary: "a replica of kind tenant is 20000 entries behind: see troupectl doctor"}
   - name: a growing backlog alerts, but not a shard that moves in, or retained events
     interval: 1m
     input_series:

@@ -22,7 +22,8 @@ class Prometheus:
     """Runs with the YAML text `configuration`, and scrapes every second."""
 
     def __init__(self, configuration):
-        self.configuration = "global: {scrape_interval: 1s}\n" + configuration
+        self.configuration = ("global: {scrape_interval: 1s, evaluation_interval: 1s}\n"
+                              + configuration)
         self.port = free_port()
 
     def __enter__(self):
