@@ -41,6 +41,17 @@ TEST_CASE("losing a follower pauses writes only if the quorum goes with it") {
   CHECK(watch.pending().empty());
 }
 
+TEST_CASE("a group that is removed during a failover is not awaited, unlike one without a quorum") {
+  failover_watch watch(kv(1, 1, 5, 5), without({}), 1);
+  watch.observe({}, without({1}), milliseconds(10));
+  CHECK(watch.pending() == "kv");
+  watch.forget_missing({});
+  CHECK(watch.affected().empty());
+  watch.observe({}, without({1, 2, 3}), milliseconds(20));
+  watch.forget_missing({});
+  CHECK_FALSE(watch.affected().at("kv").has_quorum);
+}
+
 TEST_CASE("a remedy restarts a local node with troupectl") {
   nlohmann::json finding{
       {"kind", "stuck"}, {"node", 2}, {"remedy", "do: systemctl restart troupe"}};

@@ -1,8 +1,9 @@
-"""troupectl local: a three-node cluster from one command."""
+"""troupectl local: a cluster from one command."""
 
 import json
 import os
 import pathlib
+import re
 import signal
 import socket
 import subprocess
@@ -13,23 +14,27 @@ import urllib.request
 
 from cluster import GRPC_OFFSET, LOOPBACK, free_port, is_free
 from ctl import ctl, start_ctl
+from fake_node import FakeNode
 from programs import program
 from waiting import PATIENCE_S, wait_until
 
+NODES_MAX = 7
 
-def three_free_ports() -> int:
-    """The first of three consecutive ports, whose gRPC ports are free too."""
+
+def consecutive_free_ports() -> int:
+    """The first of enough ports for the largest cluster, whose gRPC ports are free too."""
     while True:
         first = free_port()
-        if all(is_free(first + n + offset) for n in (1, 2) for offset in (0, GRPC_OFFSET)):
+        if all(is_free(first + n + offset)
+               for n in range(1, NODES_MAX) for offset in (0, GRPC_OFFSET)):
             return first
 
 
 def cluster_ports() -> tuple[int, int]:
     """Values for --http-port and --peer-port."""
-    http = peer = three_free_ports()
-    while any(abs(abs(http - peer) - gap) < 3 for gap in (0, GRPC_OFFSET)):
-        peer = three_free_ports()
+    http = peer = consecutive_free_ports()
+    while any(abs(abs(http - peer) - gap) < NODES_MAX for gap in (0, GRPC_OFFSET)):
+        peer = consecutive_free_ports()
     return http, peer
 
 
@@ -43,6 +48,8 @@ def is_running(pid: int) -> bool:
 class LocalTest(unittest.TestCase):
     def setUp(self) -> None:
         self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.options: tuple[str, ...] = ()
+        self.pids: list[int] = []
         self.choose_ports()
 
     def choose_ports(self) -> None:
@@ -51,7 +58,7 @@ class LocalTest(unittest.TestCase):
     def launch(self, *wrapper: str, **variables: str) -> subprocess.Popen[str]:
         process = self.enterContext(subprocess.Popen(
             ["env", "--default-signal", *wrapper, program("troupectl"), "--output", "json", "local",
-             "--http-port", str(self.http), "--peer-port", str(self.peer)],
+             "--http-port", str(self.http), "--peer-port", str(self.peer), *self.options],
             cwd=self.directory, env=os.environ | variables, text=True, stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE, stderr=subprocess.PIPE))
         self.addCleanup(process.kill)
@@ -72,8 +79,18 @@ class LocalTest(unittest.TestCase):
         self.assertEqual(process.wait(PATIENCE_S), 0)
         self.assertFalse(any(map(is_running, self.pids)))
 
+    def ctl(self, *arguments: str) -> subprocess.CompletedProcess[bytes]:
+        ports = range(self.http, self.http + len(self.pids))
+        return ctl(",".join(f"{LOOPBACK}:{port}" for port in ports), *arguments)
+
+    def script(self, name: str, body: str) -> pathlib.Path:
+        path = self.directory / name
+        path.write_text(f"#!/bin/sh\n{body}\n")
+        path.chmod(0o755)
+        return path
+
     def command(self, *arguments: str, code: int = 0) -> str:
-        done = ctl(",".join(f"{LOOPBACK}:{self.http + n}" for n in range(3)), *arguments)
+        done = self.ctl(*arguments)
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return done.stdout.decode().strip()
 
@@ -112,9 +129,7 @@ class LocalTest(unittest.TestCase):
         self.assert_fails(process, "all nodes have exited")
 
     def test_each_fault_moves_the_leader_of_a_server_behind_a_script(self) -> None:
-        script = self.directory / "wrapper"
-        script.write_text(f'#!/bin/sh\n"{program("trouped")}" "$@"\nexit\n')
-        script.chmod(0o755)
+        script = self.script("wrapper", f'"{program("trouped")}" "$@"\nexit')
         process = self.start(TROUPED=str(script))
         self.addCleanup(process.wait)
         self.addCleanup(process.terminate)
@@ -186,6 +201,105 @@ class LocalTest(unittest.TestCase):
         self.command("group", "call", "faulty", "clock")
         printed = self.command("local", "chaos", "--seconds", "0", code=1)
         self.assertIn("have different data", printed)
+
+    def test_every_fault_works_on_the_last_node_at_each_size(self) -> None:
+        for nodes in (1, 2, NODES_MAX):
+            with self.subTest(nodes=nodes):
+                self.options = ("--nodes", str(nodes), "--data-dir", f"data-{nodes}")
+                self.choose_ports()
+                process = self.start()
+                self.assertEqual(len(self.pids), nodes)
+                for fault in ("kill", "pause", "isolate"):
+                    groups = self.disturb(fault, str(nodes))["groups"]
+                    has_quorum = groups.get("kv", {"quorum": True})["quorum"]
+                    self.assertEqual(has_quorum, nodes > 2 or (nodes, fault) == (1, "isolate"))
+                    if has_quorum:
+                        self.command("kv", "put", "during", fault)
+                    self.disturb("heal")
+                    self.command("kv", "put", "after", fault)
+                self.assertIn("is healthy", self.command("local", "chaos", "--seconds", "1"))
+                self.stop(process)
+
+    def test_a_later_call_remembers_the_options_and_rejects_other_values(self) -> None:
+        server = self.script("it's my\nserver", f'exec "{program("tenants")}" "$@"')
+        self.options = ("--nodes", "2", "--program", server.name)
+        process = self.start()
+        self.command("group", "create", "tenant:acme")
+        self.command("group", "call", "tenant:acme", "note")
+        self.stop(process)
+
+        self.options = ("--nodes", "3")
+        self.assert_fails(self.launch(), "--nodes 2, not 3", "omit --nodes")
+        self.options = ("--program", program("trouped"))
+        self.assert_fails(self.launch(), "omit --program", "troupe-data/local-program")
+        self.options = ()
+        self.assert_fails(self.launch(TROUPED=program("trouped")), "unset TROUPED")
+        moved = server.rename(self.directory / "moved")
+        self.assert_fails(self.launch(TROUPED=""), "is missing", "--program")
+
+        for self.options in (("--nodes", "2", "--program", str(moved)), ()):
+            process = self.start(TROUPED="")
+            self.assertEqual(len(self.pids), 2)
+            self.assertEqual(self.command("group", "query", "tenant:acme", ""), "note")
+            self.stop(process)
+
+    def test_a_failed_first_start_is_not_remembered(self) -> None:
+        self.options = ("--nodes", "5", "--program", self.script("quits", "exit 0").name)
+        self.assert_fails(self.launch(), "exited with code 0 and no output", "/quits")
+        self.options = ()
+        self.start()
+        self.assertEqual(len(self.pids), 3)
+
+    def test_a_directory_without_remembered_options_has_three_nodes_and_any_program(self) -> None:
+        self.stop(self.start(TROUPED=program("tenants")))
+        (self.directory / "troupe-data/local-nodes").unlink()
+        self.assert_fails(self.launch(TROUPED=""), "--program or TROUPED")
+        self.options = ("--nodes", "5")
+        self.assert_fails(self.launch(), "--nodes 3, not 5")
+        self.options = ("--program", program("tenants"))
+        self.start()
+        self.assertEqual(len(self.pids), 3)
+
+    def test_the_leader_of_a_tenant_is_found_although_node_1_has_no_replica(self) -> None:
+        self.options = ("--nodes", "5", "--program", program("tenants"))
+        self.start()
+        self.assertIn(b"tenant is a kind", self.ctl("local", "kill", "leader:tenant").stderr)
+        self.command("placement", "enable")
+        self.command("group", "create", "tenant:0")  # The name of an app's first shard.
+        self.assertIn(b"tenant is a kind", self.ctl("local", "kill", "leader:tenant").stderr)
+        self.command("group", "move", "tenant:0", "--voters", "3,4,5")
+        wait_until(lambda: re.search(r"^tenant:0 +3,4,5 .* ok$", self.command("placement", "show"),
+                                     re.M), "the end of the move")
+        seen = self.disturb("kill", "leader:tenant:0")
+        self.assertEqual(len({seen["node"], seen["groups"]["tenant:0"]["leader"]} & {3, 4, 5}), 2)
+        self.assertEqual(self.command("group", "call", "tenant:0", "note"), "1")
+
+    def test_chaos_passes_although_a_group_is_removed_before_its_comparison(self) -> None:
+        self.options = ("--nodes", "5", "--program", program("tenants"))
+        self.start()
+        self.command("placement", "enable")
+        for key in (*range(60), "removed"):  # Chaos compares them in this order.
+            self.command("group", "create", f"tenant:{key}")
+        chaos = self.enterContext(start_ctl(f"{LOOPBACK}:{self.http}", "local", "chaos",
+                                            "--seconds", "0"))
+        chaos.stdout.readline()
+        self.command("group", "remove", "tenant:removed")
+        self.assertIn(b"the cluster is healthy", chaos.stdout.read())
+
+    def test_a_node_without_a_launcher_gets_no_advice_to_select_one(self) -> None:
+        with FakeNode([(200, b"{}")]) as node:
+            done = ctl(node.address, "local", "kill", "1")
+        self.assertEqual(done.returncode, 3)
+        self.assertIn(b"--program", done.stderr)
+        self.assertNotIn(b"--endpoints", done.stderr)
+        self.assertIn(b"--endpoints", ctl(f"{LOOPBACK}:{self.http}", "local", "kill", "1").stderr)
+
+    def test_invalid_sizes_and_overlapping_ports_start_nothing(self) -> None:
+        for self.options in (("--nodes", "0"), ("--nodes", "8"), ("--nodes", "5", "heal")):
+            self.assertEqual(self.launch().wait(PATIENCE_S), 2)
+        self.options, self.peer = ("--nodes", "5"), self.http + 4
+        self.assert_fails(self.launch(), "at least 5 apart")
+        self.assertEqual(os.listdir(self.directory), [])
 
     def test_a_worker_may_change_its_schema(self) -> None:
         self.start()

@@ -1,4 +1,5 @@
 // troupectl local: the arguments of the commands that run and disturb a cluster on this machine.
+#include <algorithm>
 #include <array>
 #include <random>
 
@@ -13,6 +14,7 @@ namespace {
 struct local_arguments {
   const CLI::App* parsed = nullptr;
   local::cluster_layout layout;
+  local::remembered_options remembered;
   std::string node;
   int seconds = 60;
   std::optional<std::uint32_t> seed;
@@ -27,16 +29,34 @@ std::vector<std::string> launcher_names(const session& s, const local_arguments&
   return s.client.endpoints();
 }
 
+/// Suggests other options only if they can help: not if the user has found the nodes already.
+failure missing_launcher(const session& s, const std::vector<std::string>& names) {
+  const auto responds = [&](const std::string& endpoint) {
+    return s.client.ask(endpoint, {"GET", "/health/live", {}, {}}, std::chrono::seconds(1))
+        .has_value();
+  };
+  const std::string missing = "found no cluster that you started with troupectl local or ./run";
+  if (names == s.client.endpoints() && std::ranges::none_of(names, responds)) {
+    return {exit_unreachable,
+            missing + "; start one, or select it with --endpoints, --http-port or --data-dir"};
+  }
+  return {exit_unreachable,
+          missing +
+              ", and cannot disturb nodes that were started in another way; start the "
+              "nodes with: troupectl local --nodes N --program PATH"};
+}
+
 outcome run_local(session& s, const local_arguments& given) {
   const auto chosen = given.parsed->get_subcommands();
-  if (chosen.empty()) return local::run_launcher(s, given.layout);
-  const auto launcher = local::find_launcher(launcher_names(s, given));
-  if (!launcher) {
+  if (chosen.empty()) return local::run_launcher(s, given.layout, given.remembered);
+  if (given.remembered.nodes || given.remembered.program) {
     return raft::unexpected<failure>(
-        {exit_unreachable,
-         "found no cluster that you started with troupectl local or ./run; select one with "
-         "--endpoints, --http-port or --data-dir"});
+        {exit_usage, "--nodes and --program only start a cluster; omit them from local " +
+                         chosen.front()->get_name()});
   }
+  const auto names = launcher_names(s, given);
+  const auto launcher = local::find_launcher(names);
+  if (!launcher) return raft::unexpected(missing_launcher(s, names));
   const auto& action = chosen.front()->get_name();
   if (action != "chaos") return local::fault_injector(s, *launcher).apply(action, given.node);
   return local::run_chaos(s, *launcher, std::chrono::seconds(given.seconds),
@@ -73,24 +93,35 @@ void add_fault_commands(CLI::App& parent, local_arguments& given) {
 }  // namespace
 
 void add_local_command(CLI::App& app, command& selected) {
-  const auto [parent, arguments] = add_command(
-      app, "local", "run a three-node cluster on this machine until Ctrl-C", selected, run_local);
+  const auto [parent, arguments] =
+      add_command(app, "local", "run a cluster on this machine until Ctrl-C", selected, run_local);
   arguments->parsed = parent;
   auto& layout = arguments->layout;
+  parent
+      ->add_option("--nodes", arguments->remembered.nodes,
+                   "number of nodes (default: as in --data-dir, or else 3)")
+      ->check(CLI::Range(1, local::node_count_max));
+  parent->add_option("--program", arguments->remembered.program,
+                     "path of your own server (default: as in --data-dir, or else trouped)");
   // The gRPC ports are 1000 above the HTTP ports.
   const CLI::Range ports(1, 64'533);
   parent->add_option("--data-dir", layout.directory,
                      "directory for data and logs, kept across restarts (default troupe-data)");
-  parent->add_option("--http-port", layout.http_port, "first of 3 HTTP ports (default 8101)")
+  parent
+      ->add_option("--http-port", layout.http_port,
+                   "node 1's HTTP port; the others follow (default 8101)")
       ->check(ports);
-  parent->add_option("--peer-port", layout.peer_port, "first of 3 peer ports (default 7101)")
+  parent
+      ->add_option("--peer-port", layout.peer_port,
+                   "node 1's peer port; the others follow (default 7101)")
       ->check(ports);
   parent->add_flag("--joined-nodes", layout.starts_joined_nodes,
                    "also start nodes that joined later and have their data in --data-dir");
   parent->require_subcommand(0, 1);
   add_fault_commands(*parent, *arguments);
   parent->footer(
-      "Runs the trouped beside this program, or the server that TROUPED names.\n"
+      "The data directory remembers --nodes and --program.\n"
+      "Without a program, runs the server that TROUPED names, or the trouped beside troupectl.\n"
       "The nodes read further settings from TROUPE_ variables.\n"
       "A worker with an incompatible schema deletes its app's data, unless "
       "TROUPE_DEVELOPMENT=false.\n"

@@ -64,6 +64,12 @@ void failover_watch::observe(const group_views& now, const cluster_status& nodes
   }
 }
 
+void failover_watch::forget_missing(const group_views& now) {
+  std::erase_if(affected_, [&](const auto& each) {
+    return each.second.has_quorum && !now.contains(each.first);
+  });
+}
+
 std::string failover_watch::pending() const {
   for (const auto& [name, group] : affected_) {
     if (group.has_quorum && !group.resumed_after) return name;

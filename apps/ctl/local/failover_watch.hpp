@@ -44,6 +44,8 @@ class failover_watch {
 
   void observe(const group_views& now, const cluster_status& nodes,
                std::chrono::milliseconds elapsed);
+  /// Stops waiting for removed groups. `now` must be from all undisturbed nodes.
+  void forget_missing(const group_views& now);
   /// The groups whose writes have paused.
   [[nodiscard]] const std::map<std::string, group_outcome>& affected() const { return affected_; }
   /// A group that has a quorum but accepts no writes yet, or empty.

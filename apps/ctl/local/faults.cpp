@@ -6,6 +6,7 @@
 
 #include "apps/ctl/local/launcher.hpp"
 #include "codec/bounded_json.hpp"
+#include "codec/group_name.hpp"
 
 namespace troupe::apps::local {
 namespace {
@@ -58,6 +59,15 @@ bool has_majority(const cluster_status& nodes) {
   return 2 * std::ranges::count_if(nodes, &node_status::is_disturbed) < std::ssize(nodes);
 }
 
+/// Asks the directory, which also knows a kind that has no groups.
+bool names_a_kind(const session& s, const cluster_status& nodes, const std::string& name) {
+  return std::ranges::any_of(nodes, [&](const node_status& node) {
+    if (node.is_disturbed()) return false;
+    const auto counts = ask_for_json(s, node.endpoint, "/admin/v1/shard-counts");
+    return counts.contains("kinds") && counts.at("kinds").contains(name);
+  });
+}
+
 /// Until an isolated node has noticed the partition, it attracts writes that then time out.
 void await_not_ready(const session& s, const node_status& node) {
   const auto deadline = cluster_client::clock::now() + std::chrono::seconds(5);
@@ -106,6 +116,9 @@ raft::expected<std::string, failure> fault_injector::find_led_group(const std::s
   if (seen.is_denied) {
     return rejected("finding a leader needs an administrator's token; see troupectl login");
   }
+  if (!seen.groups.contains(name) && names_a_kind(session_, nodes, name)) {
+    return rejected(codec::describe_bare_kind(name));
+  }
   auto group = seen.groups.contains(name) ? name : name + ":0";
   if (!seen.groups.contains(group)) return rejected("no running node has a group or app " + name);
   const auto deadline = cluster_client::clock::now() + session_.client.timeout();
@@ -128,6 +141,7 @@ std::string fault_injector::follow(failover_watch& watch, const cluster_status& 
     const auto elapsed = std::chrono::ceil<std::chrono::milliseconds>(now - start);
     // A leader that has just lost its quorum looks unchanged while the others are still starting.
     if (seen.obstacle.empty() || had_all_nodes) watch.observe(seen.groups, *nodes, elapsed);
+    if (seen.obstacle.empty()) watch.forget_missing(seen.groups);
     auto obstacle = watch.pending().empty() ? seen.obstacle : watch.pending() + " has no leader";
     const bool can_be_ready =
         has_majority(*nodes) && std::ranges::all_of(watch.affected(), [](const auto& each) {
@@ -161,19 +175,22 @@ outcome fault_injector::apply(const std::string& action, const std::string& targ
     id = seen.groups.at(named).leader;
   }
 
-  const int victim = action == "resume" ? 0 : id;
+  const bool has_no_link = action == "isolate" && before->size() == 1;
+  const int victim = action == "resume" || has_no_link ? 0 : id;
   failover_watch watch(seen.groups, *before, victim);
   const auto start = cluster_client::clock::now();
   const auto after = send_command(launcher_, action, id);
   if (!after) return raft::unexpected(after.error());
   const auto obstacle = follow(watch, *before, victim, start);
-  if (action == "isolate") await_not_ready(session_, *find_node(*after, id));
+  if (action == "isolate" && !has_no_link) await_not_ready(session_, *find_node(*after, id));
 
   auto text = headline(action, id) + (named.empty() ? "" : ", the leader of " + named);
   if ((action == "restart" || action == "resume") && find_node(*after, id)->is_isolated) {
     text += "\n  it is still isolated; troupectl local heal reconnects it";
   }
-  if (seen.is_denied) {
+  if (has_no_link) {
+    text += "\n  it is the only node, so it has no link to cut";
+  } else if (seen.is_denied) {
     text += "\n  showing leaders needs an administrator's token; see troupectl login";
   } else if (std::ranges::all_of(*after, &node_status::is_disturbed)) {
     text += "\n  no node is left; writes are paused until a majority returns";

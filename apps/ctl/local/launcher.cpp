@@ -11,7 +11,9 @@
 #include <csignal>
 #include <filesystem>
 #include <iostream>
+#include <numeric>
 
+#include "cluster/health/shell_word.hpp"
 #include "codec/status_texts.hpp"
 
 namespace troupe::apps::local {
@@ -49,14 +51,15 @@ void raise_descriptor_limit() {
 
 /// The initial members, and if wanted the further nodes whose data no running process uses.
 std::vector<int> nodes_to_start(const cluster_layout& layout) {
-  std::vector<int> ids{1, 2, 3};
+  std::vector<int> ids(layout.node_count);
+  std::iota(ids.begin(), ids.end(), 1);
   if (!layout.starts_joined_nodes) return ids;
   const int id_max = 65'536 - std::max(layout.http_port, layout.peer_port);
   std::error_code missing;
   for (const auto& entry : std::filesystem::directory_iterator(layout.directory, missing)) {
     const std::string name = entry.path().filename();
     const auto id = std::strtol(name.c_str() + (name.find('-') + 1), nullptr, 10);
-    if (name != "node-" + std::to_string(id) || id <= initial_node_count || id > id_max) continue;
+    if (name != "node-" + std::to_string(id) || id <= layout.node_count || id > id_max) continue;
     if (!std::filesystem::exists(entry.path() / "identity", missing)) continue;
     const durable::loopback_socket lock(
         open((entry.path() / "lock").c_str(), O_RDONLY | O_CLOEXEC));
@@ -86,6 +89,7 @@ class running_launcher {
 
   outcome run() {
     if (auto listening = open_listeners(); !listening) return listening;
+    if (auto stored = remember_node_count(layout_); !stored) return stored;
     if (auto started = nodes_.apply("heal", 0); !started) return started;
     const auto deadline = cluster_client::clock::now() + start_timeout;
     for (;;) {
@@ -97,6 +101,7 @@ class running_launcher {
       return rejected("not ready after " + std::to_string(start_timeout.count()) +
                       " s: " + obstacle);
     }
+    if (auto stored = remember_program(layout_); !stored) return stored;
     announce();
     const auto has_exited = [](const auto& node) { return node.state == process_state::exited; };
     while (!std::ranges::all_of(nodes_.status(), has_exited)) {
@@ -154,10 +159,18 @@ class running_launcher {
     const auto console = "http://" + address_of_port(layout_.http_port) + '/';
     auto listed = nlohmann::json::array();
     std::string text = "The cluster is ready. Its console is at " + console + "\n\n";
+    std::string endpoints;
     for (const auto& node : nodes_.status()) {
       const auto pid = nodes_.pid_of(node.id);
       listed.push_back({{"id", node.id}, {"endpoint", node.endpoint}, {"pid", pid}});
       text += "  " + node.name() + "  " + node.endpoint + "  pid " + std::to_string(pid) + '\n';
+      endpoints += (endpoints.empty() ? "" : ",") + node.endpoint;
+    }
+    if (layout_.source == program_source::option) {
+      text += "\nThe nodes run " + health::shell_word(layout_.program);
+    }
+    if (layout_.node_count != default_node_count) {
+      text += "\nTo use exactly these nodes: export TROUPE_ENDPOINTS=" + endpoints;
     }
     text += "\nData and logs are in " + layout_.directory + ". Press Ctrl-C to stop.";
     static_cast<void>(report(session_, {{"console", console}, {"nodes", listed}}, text));
@@ -185,10 +198,16 @@ readiness readiness_of(const session& s, const node_status& node) {
           node.log};
 }
 
-outcome run_launcher(const session& s, cluster_layout layout) {
+outcome run_launcher(const session& s, cluster_layout layout, const remembered_options& given) {
   // The nodes inherit the environment, and read this variable too.
   if (std::getenv("TROUPE_TLS_AUTHORITY") != nullptr) {
     return rejected("a local cluster does not use TLS; unset TROUPE_TLS_AUTHORITY");
+  }
+  if (auto completed = complete_layout(layout, given); !completed) return completed;
+  if (std::abs(layout.http_port - layout.peer_port) < layout.node_count) {
+    return rejected("--http-port " + std::to_string(layout.http_port) + " and --peer-port " +
+                    std::to_string(layout.peer_port) + " overlap; choose ports at least " +
+                    std::to_string(layout.node_count) + " apart");
   }
   const auto ids = nodes_to_start(layout);
   for (const int id : ids) {

@@ -6,7 +6,7 @@
 
 namespace troupe::apps::local {
 
-outcome run_launcher(const session& s, cluster_layout layout);
+outcome run_launcher(const session& s, cluster_layout layout, const remembered_options& given);
 
 struct readiness {
   std::string obstacle;     ///< empty if there is nothing to wait for

@@ -9,18 +9,10 @@
 #include <array>
 #include <csignal>
 #include <cstring>
-#include <filesystem>
 #include <fstream>
 
 namespace troupe::apps::local {
 namespace {
-
-std::string server_program() {
-  const char* const named = std::getenv("TROUPED");
-  if (named != nullptr && *named != '\0') return named;
-  std::error_code unknown;  // Then the PATH is searched.
-  return std::filesystem::read_symlink("/proc/self/exe", unknown).replace_filename("trouped");
-}
 
 /// Returns once the child runs the program, and therefore has its own process group.
 raft::expected<pid_t, failure> spawn_node(std::vector<std::string> words, int log) {
@@ -52,16 +44,7 @@ raft::expected<pid_t, failure> spawn_node(std::vector<std::string> words, int lo
   if (has_started) return pid;
   if (pid > 0) waitpid(pid, nullptr, 0);
   return rejected("cannot run " + words[0] + ": " + std::strerror(error) +
-                  "; set TROUPED to the server's path");
-}
-
-std::string describe_exit(const node_status& node, const siginfo_t& exit) {
-  const auto number = std::to_string(exit.si_status);
-  if (exit.si_code != CLD_EXITED) return node.name() + " was killed by signal " + number;
-  std::string last;
-  std::ifstream log(node.log);
-  for (std::string line; std::getline(log, line);) last = line;
-  return node.name() + " exited with code " + number + "; " + node.log + " ends with: " + last;
+                  "; give the server's path to --program, or set TROUPED");
 }
 
 }  // namespace
@@ -94,17 +77,37 @@ node_processes::node_processes(cluster_layout layout, const std::vector<int>& id
 std::vector<std::string> node_processes::command_of(const child& node) const {
   std::string members;
   for (const auto& [id, other] : nodes_) {
-    if (id > initial_node_count && id != node.id) continue;
+    if (id > layout_.node_count && id != node.id) continue;
     if (!members.empty()) members += ',';
     members += std::to_string(id) + '=' + address_of_port(layout_.peer_port + id - 1);
   }
   const auto id = std::to_string(node.id);
-  std::vector<std::string> words{server_program(), "--node-id", id, "--members", members};
+  std::vector<std::string> words{layout_.program, "--node-id", id, "--members", members};
   words.insert(words.end(), {"--http", node.endpoint});
   words.insert(words.end(), {"--data-dir", layout_.directory + "/node-" + id});
   words.insert(words.end(), {"--listen", node.private_port.address()});
-  if (node.id > initial_node_count) words.emplace_back("--join");
+  if (node.id > layout_.node_count) words.emplace_back("--join");
   return words;
+}
+
+std::string node_processes::describe_exit(const child& node, const siginfo_t& exit) const {
+  const auto number = std::to_string(exit.si_status);
+  if (exit.si_code != CLD_EXITED) return node.name() + " was killed by signal " + number;
+  std::string last;
+  std::ifstream log(node.log);
+  log.seekg(node.log_start);
+  for (std::string line; std::getline(log, line);) {
+    if (!line.empty()) last = line;
+  }
+  const auto exited = node.name() + " exited with code " + number;
+  if (last.empty()) {
+    return exited + " and no output; check that " + layout_.program +
+           " is a server that calls troupe::server::run()";
+  }
+  // The node knows neither of the two ways to choose a program.
+  const bool needs_other_program = last.find("but this program runs") != std::string::npos;
+  return exited + "; " + node.log + " ends with: " + last +
+         (needs_other_program ? "; name that program with --program or TROUPED" : "");
 }
 
 outcome node_processes::start(child& node) {
@@ -112,6 +115,7 @@ outcome node_processes::start(child& node) {
   const durable::loopback_socket log(
       open(node.log.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644));
   if (!log) return rejected("cannot write " + node.log + ": " + std::strerror(errno));
+  node.log_start = lseek(log.descriptor(), 0, SEEK_END);
   const auto pid = spawn_node(command_of(node), log.descriptor());
   if (!pid) return raft::unexpected(pid.error());
   node.pid = *pid;
@@ -179,7 +183,7 @@ outcome node_processes::apply(const std::string& action, int id) {
   } else if (action == "pause" || action == "resume") {
     set_paused(node, action == "pause");
   } else if (action == "isolate") {
-    node.is_isolated = true;
+    node.is_isolated = nodes_.size() > 1;
     update_links();
   } else {
     return rejected("the launcher cannot " + action + "; start it with this troupectl");

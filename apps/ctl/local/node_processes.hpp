@@ -7,23 +7,15 @@
 
 #include <sys/types.h>
 
+#include <csignal>
 #include <map>
 #include <string>
 #include <vector>
 
-#include "apps/ctl/local/control.hpp"
+#include "apps/ctl/local/cluster_layout.hpp"
 #include "durable/testing/link_relay.hpp"
 
 namespace troupe::apps::local {
-
-constexpr int initial_node_count = 3;
-
-struct cluster_layout {
-  std::string directory = "troupe-data";
-  int http_port = default_http_port;  ///< of node 1; the other nodes follow
-  int peer_port = 7101;
-  bool starts_joined_nodes = false;
-};
 
 class node_processes {
  public:
@@ -42,7 +34,8 @@ class node_processes {
 
  private:
   struct child : node_status {
-    pid_t pid = 0;  ///< also of its process group; 0 while it is down
+    pid_t pid = 0;        ///< also of its process group; 0 while it is down
+    off_t log_start = 0;  ///< where the output of its latest start begins
     durable::loopback_socket private_port = durable::loopback_socket::reserve();
   };
 
@@ -52,6 +45,7 @@ class node_processes {
   void update_links();
   outcome heal();
   [[nodiscard]] std::vector<std::string> command_of(const child& node) const;
+  [[nodiscard]] std::string describe_exit(const child& node, const siginfo_t& exit) const;
 
   cluster_layout layout_;
   std::map<int, child> nodes_;

@@ -1,6 +1,7 @@
 #include "apps/ctl/local/replica_check.hpp"
 
 #include <map>
+#include <optional>
 #include <thread>
 
 #include "apps/ctl/local/faults.hpp"
@@ -9,8 +10,9 @@
 namespace troupe::apps::local {
 namespace {
 
-/// Empty if the replicas are equal.
-std::string compare_group(const session& s, const node_status& holder, const std::string& group) {
+/// Empty if the replicas are equal, and nothing if `holder` has no replica.
+std::optional<std::string> compare_at(const session& s, const node_status& holder,
+                                      const std::string& group) {
   constexpr std::chrono::hours reading_time_max{1};
   const http_request request{"POST", "/admin/v1/groups/" + group + "/compare", {}, {}};
   std::string obstacle;
@@ -18,7 +20,7 @@ std::string compare_group(const session& s, const node_status& holder, const std
     const auto answer = s.client.ask(holder.endpoint, request, reading_time_max);
     if (answer && answer->status == 200) {
       const auto found = read_json<nlohmann::json>(answer->body).value;
-      if (found.at("equal") == true) return {};
+      if (found.at("equal") == true) return "";
       if (!found.at("differing").empty()) {
         return group + ": " + holder.name() + " and node " + found.at("differing").at(0).dump() +
                " have different data at entry " + found.at("index").dump();
@@ -26,12 +28,23 @@ std::string compare_group(const session& s, const node_status& holder, const std
       obstacle = "one of them is behind or out of service";
     } else {
       const auto failed = answer ? failure_of(request, *answer) : answer.error();
+      if (failed.code == "unknown_group") return std::nullopt;
       obstacle = failed.message;
       if (failed.exit_code == exit_refused) break;
     }
     std::this_thread::sleep_for(std::chrono::milliseconds(500));
   }
   return group + ": the replicas were not compared: " + obstacle;
+}
+
+/// Placement may have moved the group since `holder` listed it. Nothing if it has been removed.
+std::optional<std::string> compare_group(const session& s, const cluster_status& nodes,
+                                         const node_status& holder, const std::string& group) {
+  auto problem = compare_at(s, holder, group);
+  for (const auto& other : nodes) {
+    if (!problem) problem = compare_at(s, other, group);
+  }
+  return problem;
 }
 
 }  // namespace
@@ -49,10 +62,12 @@ replica_check check_replicas(const session& s, const cluster_status& nodes) {
     }
   }
   for (const auto& [group, holder] : holders) {
-    if (auto problem = compare_group(s, *holder, group); problem.empty()) {
+    auto problem = compare_group(s, nodes, *holder, group);
+    if (!problem) continue;
+    if (problem->empty()) {
       ++check.equal_groups;
     } else {
-      check.problems.push_back(std::move(problem));
+      check.problems.push_back(std::move(*problem));
     }
   }
   return check;
