@@ -1,6 +1,6 @@
 """Creates a project as docs/tutorials/new-project.md does, and runs the commands that it prints.
 
-    new_project_test.py LANGUAGE PACKAGES [PREFIX]
+    new_project_test.py TEMPLATE PACKAGES [PREFIX]
 
 C++ uses the installation in PREFIX, or else unpacks the Debian packages. Nothing is installed on
 the system, so apt-get only simulates its command. The cluster uses the default ports, and therefore
@@ -26,6 +26,11 @@ PRIVATE_NETWORK = ("unshare", "--map-root-user", "--net")
 AWAIT_RESULT = "timeout 60 sh -c 'until {} | grep -q \"shipped tea to Oslo\"; do sleep 0.2; done'\n"
 TWO_TESTS_PASSED = {"python": r"\b2 passed", "typescript": r"\bpass 2\b",
                     "cpp": r"100% tests passed.* out of 2\b"}
+TWO_TESTS_PASSED["processor"] = TWO_TESTS_PASSED["cpp"]
+# What the commands of the template `processor` print, in this order.
+REPAIR = (r"^killed node (\d), the leader of tenant:acme$.*^2$"
+          r".*^tenant:acme +(?:(?!\1)\d,?){3} [^\n]*deleting on \1$"
+          r".*^first note\nsecond note$.*^healed the cluster$")
 
 
 class Session:
@@ -73,26 +78,42 @@ def unpack_debian_packages(session):
                 'export PREFIX="$PWD/root/usr"')
 
 
+def use_shop(session, steps):
+    assert list(steps) == ["Run", "Call", "Stop", "Test"], steps
+    steps["Call"] += AWAIT_RESULT.format(re.search(r".* workflow show .*", steps["Call"])[0])
+    return run_steps(session, steps, first_reply="5")
+
+
+def use_processors(session, steps):
+    printed = run_steps(session, steps, first_reply="1")
+    assert re.search(REPAIR, printed, re.M | re.S), "the killed node's replica was not replaced"
+    return printed
+
+
+def run_steps(session, steps, first_reply):
+    steps["Run"] += "date '+responded at %s.%N'\n"
+    printed = session.run("".join(["ip link set lo up\n", *steps.values()]), *PRIVATE_NETWORK)
+    assert re.search(rf"^responded at \S+\n{first_reply}$", printed, re.M), (
+        f"the first call did not print {first_reply}")
+    return printed
+
+
 def try_project(folder, language, packages, prefix=None):
     session = Session(folder, PACKAGES=packages, **({"PREFIX": prefix} if prefix else {}))
     begin = time.time()
     session.run(GET_TROUPECTL)
-    if language == "cpp" and not prefix:
+    is_cpp = language in ("cpp", "processor")
+    if is_cpp and not prefix:
         unpack_debian_packages(session)
-    steps = create(session, language, "--prefix" if language == "cpp" else "--packages")
+    steps = create(session, language, "--prefix" if is_cpp else "--packages")
     if language == "python":
         for block in BLOCKS:
             assert block.startswith("troupectl new") or block in "".join(steps.values()), block
     # From here on, only what the printed commands provide is available.
     session.run("rm -r tools\n" + steps.pop("Install") + steps.pop("Build", ""))
-    assert list(steps) == ["Run", "Call", "Stop", "Test"], steps
-    printed = session.run("".join([
-        "ip link set lo up\n", steps["Run"], "date '+responded at %s.%N'\n", steps["Call"],
-        AWAIT_RESULT.format(re.search(r".* workflow show .*", steps["Call"])[0]),
-        steps["Stop"], steps["Test"]]), *PRIVATE_NETWORK)
+    printed = (use_processors if language == "processor" else use_shop)(session, steps)
     assert re.search(TWO_TESTS_PASSED[language], printed), "the project did not run two tests"
-    responded = re.search(r"^responded at (\S+)\n5$", printed, re.M)
-    assert responded, "adding 5 items did not print 5"
+    responded = re.search(r"^responded at (\S+)$", printed, re.M)
     print(f"{language}: {float(responded[1]) - begin:.0f} s from the packages to the first call")
 
 

@@ -150,7 +150,7 @@ installs_from_git() {
 # new_project LANGUAGE: the portable build makes no Debian packages, so C++ gets a prefix there.
 new_project() {
   local prefix=()
-  if [ "$1" = cpp ] && is_portable; then
+  if [[ $1 = cpp || $1 = processor ]] && is_portable; then
     prefix=("$WORK/prefix")
     cmake --install "$BUILD" --prefix "$WORK/prefix" || return
   fi
@@ -193,7 +193,7 @@ check "npm: the server brings its libraries" is_self_contained "$IN_PROJECT"
 check "npm: the server brings their licences" has_licences "$IN_PROJECT/licenses"
 check "npm: the SDK installs from a git URL" installs_from_git
 
-for language in python typescript cpp; do
+for language in python typescript cpp processor; do
   NAME="troupectl new $language: the printed commands install, run, call and test the project"
   if unshare --map-root-user --net ip link set lo up 2>/dev/null; then
     check "$NAME" new_project "$language" && tail -n 1 "$WORK/output"

@@ -62,7 +62,7 @@ class NewTest(unittest.TestCase):
         return [pathlib.Path(os.fsdecode(value)) for value in printed.split(b"\0")[:-1]]
 
     def test_each_project_is_a_copy_of_its_example(self):
-        for language in ("python", "typescript", "cpp"):
+        for language in ("python", "typescript", "cpp", "processor"):
             files = self.create(language, language)["files"]
             self.assertCountEqual(os.listdir(self.here / language), files)
             self.assertIn(".gitignore", files)
@@ -127,7 +127,8 @@ class NewTest(unittest.TestCase):
 
     def test_a_prefix_without_the_library_is_rejected(self):
         self.folder_with("usr", "bin/troupectl")
-        self.assert_rejected("has no include/", "cpp", "shop", "--prefix", "usr")
+        for template in ("cpp", "processor"):
+            self.assert_rejected("has no include/", template, "shop", "--prefix", "usr")
 
     def test_usage_errors_write_nothing(self):
         self.assert_rejected("typescript", "rust", "shop", code=2)

@@ -10,14 +10,14 @@ namespace troupe::apps {
 namespace {
 
 struct project_arguments {
-  std::string language;
+  std::string template_name;
   std::string folder;
   std::string packages;
   std::string prefix;
 };
 
-std::vector<starter_file> template_for(const std::string& language) {
-  const auto folder = language + '/';
+std::vector<starter_file> template_for(const std::string& template_name) {
+  const auto folder = template_name + '/';
   std::vector<starter_file> files;
   for (const auto& [name, content] : starter_files()) {
     if (name.starts_with(folder)) files.push_back({name.substr(folder.size()), content});
@@ -29,9 +29,10 @@ std::vector<starter_file> template_for(const std::string& language) {
 /// commands would install whichever files happen to be there.
 outcome locate_troupe(const project_arguments& given, instruction& install) {
   if (given.packages.empty() && given.prefix.empty()) return {};
-  if (!given.prefix.empty() && given.language != "cpp") {
+  if (!given.prefix.empty() && given.template_name != "cpp" && given.template_name != "processor") {
     return raft::unexpected<failure>(
-        {exit_usage, "--prefix is only for cpp, as a prefix contains no SDK; use --packages"});
+        {exit_usage,
+         "--prefix is only for cpp and processor, as a prefix contains no SDK; use --packages"});
   }
   const auto line = given.prefix.empty() ? command_for_packages(given.packages, install)
                                          : command_for_prefix(given.prefix);
@@ -60,7 +61,7 @@ outcome report_project(const session& s, const project_arguments& given,
 }
 
 outcome create_project(session& s, const project_arguments& given) {
-  const auto files = template_for(given.language);
+  const auto files = template_for(given.template_name);
   const auto readme = std::ranges::find(files, std::string_view("README.md"), &starter_file::name);
   auto steps = instructions_in(readme->content);
   auto& install = steps.front();
@@ -74,18 +75,22 @@ outcome create_project(session& s, const project_arguments& given) {
 }  // namespace
 
 void add_new_command(CLI::App& app, command& selected) {
-  const auto [project, arguments] = add_command(
-      app, "new", "create a project with an actor, a workflow and tests", selected, create_project);
-  project->add_option("language", arguments->language, "the language")
+  const auto [project, arguments] =
+      add_command(app, "new", "create a project with its tests", selected, create_project);
+  project
+      ->add_option(
+          "template", arguments->template_name,
+          "python, typescript or cpp for a durable actor and a workflow; processor for a C++ "
+          "server with a processor actor and a kind")
       ->required()
-      ->check(CLI::IsMember({"python", "typescript", "cpp"}));
+      ->check(CLI::IsMember({"python", "typescript", "cpp", "processor"}));
   project->add_option("folder", arguments->folder, "a new or empty folder")->required();
   auto* packages = project->add_option(
       "--packages", arguments->packages,
       "folder with the files of ./run package (default: the printed commands use $PACKAGES)");
   project
       ->add_option("--prefix", arguments->prefix,
-                   "for cpp: use the Troupe that is installed there, such as /usr")
+                   "for C++: use the Troupe that is installed there, such as /usr")
       ->excludes(packages);
   project->footer("Prints the commands that install, run, call and test the project.");
 }

@@ -1,0 +1,11 @@
+cmake_minimum_required(VERSION 3.25)
+project(starter LANGUAGES CXX)
+find_package(troupe 0.5 REQUIRED COMPONENTS server_core)
+add_executable(server main.cpp)
+target_link_libraries(server PRIVATE troupe::server_core)
+
+enable_testing()
+add_executable(failover_test failover_test.cpp)
+target_link_libraries(failover_test PRIVATE troupe::testing)
+add_test(NAME leader_failover COMMAND failover_test $<TARGET_FILE:server> leader)
+add_test(NAME replica_repair COMMAND failover_test $<TARGET_FILE:server> repair)
