@@ -99,7 +99,7 @@ const setting settings[] = {
      "weight",
      "N",
      "1",
-     "relative capacity of this node; placement assigns shards in proportion to it",
+     "relative capacity of this node; placement assigns replicas in proportion to it",
      number<&o::weight>,
      {.least = 1, .most = 1'000}},
 

@@ -2,6 +2,7 @@
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/steady_timer.hpp>
+#include <boost/beast/core/error.hpp>
 #include <boost/beast/core/string.hpp>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -59,6 +60,13 @@ std::string unquoted(const std::string& text) {
   return text.size() >= 2 && text.front() == '"' ? text.substr(1, text.size() - 2) : text;
 }
 
+/// To a tenth: "5 s", "0.3 s".
+std::string seconds_text(milliseconds time) {
+  const auto tenths = std::max<milliseconds::rep>((time.count() + 50) / 100, 1);
+  return std::to_string(tenths / 10) + (tenths % 10 == 0 ? "" : '.' + std::to_string(tenths % 10)) +
+         " s";
+}
+
 raft::expected<http_answer, failure> attempt(const std::string& endpoint,
                                              const actors::tls_ptr& tls,
                                              const http_request& request, milliseconds timeout) {
@@ -86,6 +94,11 @@ raft::expected<http_answer, failure> attempt(const std::string& endpoint,
     const int code = came.was_sent && is_write(request) ? exit_outcome_unknown : exit_unreachable;
     // The negative failures of TLS are those of verification.
     const bool is_untrusted = actors::is_tls_failure(came.failure) && came.failure.value() < 0;
+    if (came.failure == beast::error::timeout) {
+      came.why = came.was_sent
+                     ? "no response within " + seconds_text(timeout)
+                     : "no connection within " + seconds_text(std::min(timeout, connect_timeout));
+    }
     return raft::unexpected<failure>(
         {.exit_code = code, .message = endpoint + ": " + came.why, .is_untrusted = is_untrusted});
   }
@@ -143,18 +156,29 @@ std::string reason_in(std::string text) {
   return text;
 }
 
-std::string message_of(const http_answer& answer, const nlohmann::json& error) {
-  constexpr unsigned forbidden = 403;
-  const std::string hint = answer.status == forbidden ? "; see troupectl login" : "";
+std::string reason_of(const http_answer& answer, const nlohmann::json& error) {
   if (!error.is_object()) {
-    return "status " + std::to_string(answer.status) + ": " + reason_in(answer.body) + hint;
+    return "status " + std::to_string(answer.status) + ": " + reason_in(answer.body);
   }
   const auto said = text_in(error, "message");
   const auto code = text_in(error, "code");
-  if (!code.empty()) return code + ": " + said + hint;
+  if (!code.empty()) return code + ": " + said;
   // Nacos: "data" has the reason where "message" is that of the code.
   const auto data = text_in(error, "data");
-  return reason_in(data.empty() ? said : data) + hint;
+  return reason_in(data.empty() ? said : data);
+}
+
+/// Status 403 stands both for an unknown user and for a missing permission.
+std::string message_of(const http_answer& answer, const nlohmann::json& error) {
+  constexpr unsigned forbidden = 403;
+  auto reason = reason_of(answer, error);
+  if (answer.status != forbidden) return reason;
+  if (reason.ends_with('!')) reason.pop_back();
+  const bool is_signed_in = reason.find("authorization failed") != std::string::npos ||
+                            reason.find("lacks the permission") != std::string::npos;
+  return reason + (is_signed_in ? "; an administrator can grant it with troupectl permission grant "
+                                  "or role grant"
+                                : "; see troupectl login");
 }
 
 http_request with_patience(http_request request, milliseconds limit) {

@@ -11,6 +11,7 @@
 #include "cluster/directory/level_check.hpp"
 #include "cluster/directory/reconciler.hpp"
 #include "groups/requests/shard_names.hpp"
+#include "persistence/wording.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -204,8 +205,12 @@ class directory_placement final : public group_placement {
       return name_check{.exact_name = codec::exact_group_name(wanted.name, id)};
     }
     const auto named = "group '" + std::string(wanted.name) + "'";
+    const auto fix =
+        is_kind && wanted.id.is_none()
+            ? persistence::worded("; to create it: troupectl group create " + group, "")
+            : "";
     auto unknown = rejected_name(error_code::unknown_group,
-                                 id.is_none() ? "there is no " + named
+                                 id.is_none() ? "there is no " + named + fix
                                               : named +
                                                     " was removed and created again; repeat the "
                                                     "request if it is meant for the new group");

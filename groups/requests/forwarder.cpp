@@ -208,10 +208,10 @@ void ask(self_pointer self, const routed_ptr& p, known_way way) {
     auto& waits = state.waits[to];
     if (!waits) waits = std::make_shared<char>();
     if (std::cmp_greater(waits.use_count(), waits_per_node_max(facts))) {
-      return p->done->fail(error_code::overloaded, "this node forwards at most " +
-                                                       std::to_string(waits_per_node_max(facts)) +
-                                                       " watches and calls to workers to node " +
-                                                       to_string(to));
+      return p->done->fail(error_code::overloaded,
+                           "this node forwards at most " +
+                               std::to_string(waits_per_node_max(facts)) +
+                               " requests that wait, such as watches, to node " + to_string(to));
     }
     place = waits;
   }

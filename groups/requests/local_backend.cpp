@@ -160,7 +160,7 @@ struct local_backend::shard_request final : routed_request {
       return p->done->fail(error_code::overloaded,
                            "this node forwards at most " + std::to_string(facts.requests_max) +
                                " requests and " + std::to_string(facts.request_bytes_max) +
-                               " bytes at once, and half as many watches or calls to workers");
+                               " bytes at once, and half as many that wait, such as watches");
     }
     if (const auto to = p->shared->router->get()) actors::send(*to, groups::route{std::move(p)});
   }

@@ -177,7 +177,12 @@ actors::client_check check_client_account(std::shared_ptr<authenticator> who) {
                                 std::function<void(error)> done) {
     const bool is_service = said.user.empty() && is_service_token(said.secret);
     auto judge = [who, token = is_service ? '\0' + hash_of_secret(said.secret) : std::string(),
+                  has_password = !said.user.empty(),
                   done = std::move(done)](const authenticator::user_or_denial& user) {
+      // Nacos clients expect "user not found!" for both.
+      if (!user && has_password && user.error().status == 403) {
+        return done(told(denial{403, "the user name or the password is wrong"}));
+      }
       if (!user) return done(told(user.error()));
       const error welcome{error_code::ok, *user + token, {}};
       if (may_connect(who->accounts(), *user)) return done(welcome);

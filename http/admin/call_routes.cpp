@@ -80,24 +80,33 @@ void call_query(const exchange_ptr& call, const group& to, const text_form& form
 }
 
 /// Another node may have a kind that this one's program does not add, as during a rollout.
-void respond_without_form(const exchange_ptr& call,
+void respond_without_form(const exchange_ptr& call, cluster_view& view,
                           const std::shared_ptr<groups::cluster_directory>& directory,
                           const std::string& name) {
-  const auto why = "there is no group " + name + " that accepts commands as text";
-  const auto final_error = answer_of({error_code::unknown_group, why, {}});
+  const auto without_form = answer_of(
+      {error_code::unknown_group,
+       "group " + name +
+           " exists, but accepts no commands as text. To allow them for your own processor, pass "
+           "a troupe::text_form as the last argument of server::add()",
+       {}});
   const std::string kind(codec::kind_named_by(codec::split_exact_name(name).name));
-  if (kind.empty()) return call->respond(final_error);
-  respond_for_missing_group(call, directory, name, [=](const groups::group_route& route) {
+  const auto elsewhere = [=](const groups::group_route& route) {
     bool is_kind = false;
     directory->read([&](const placement::directory& state) {
       const auto* group = placement::lookup(state.groups, route.id);
       is_kind = group != nullptr && state.class_of(*group) == placement::group_class::of_kind;
     });
-    if (!is_kind) return response(final_error);
+    if (!is_kind) return response(without_form);
     return answer_of({error_code::no_leader,
                       "this node does not add kind '" + kind +
                           "' with a text_form; use another node, or add one to the program",
                       {}});
+  };
+  view.status_of(name, [=](const node_status& node) {
+    call->post([=, is_here = kind.empty() && !node.groups.empty()] {
+      if (is_here) return call->respond(without_form);
+      respond_for_missing_group(call, directory, name, elsewhere);
+    });
   });
 }
 
@@ -134,7 +143,7 @@ void add_call_routes(router& routes, const view_ptr& view, const guard& door,
     return [view, known, directory, &door, go](const exchange_ptr& call, const std::string& name) {
       const auto kind = codec::kind_named_by(codec::split_exact_name(name).name);
       const auto found = known->find(kind.empty() ? name : std::string(kind));
-      if (found == known->end()) return respond_without_form(call, directory, name);
+      if (found == known->end()) return respond_without_form(call, *view, directory, name);
       // No permission for groups reaches the shards of an app, which have such names too.
       if (is_app(directory.get(), kind) && !door.confirm(call, {access_class::administrator})) {
         return;

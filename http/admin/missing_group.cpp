@@ -6,6 +6,22 @@
 #include "http/wire/error_answer.hpp"
 
 namespace troupe::http {
+namespace {
+
+std::string describe_missing_group(const groups::cluster_directory* directory,
+                                   const std::string& name) {
+  auto message = "there is no group " + name;
+  if (directory == nullptr) return message;
+  directory->read([&](const placement::directory& state) {
+    if (state.is_kind(name)) message = codec::describe_bare_kind(name);
+    if (state.is_kind(std::string(codec::kind_named_by(name)))) {
+      message += "; to create it: troupectl group create " + name;
+    }
+  });
+  return message;
+}
+
+}  // namespace
 
 void respond_for_missing_group(const exchange_ptr& call,
                                const std::shared_ptr<groups::cluster_directory>& directory,
@@ -13,7 +29,7 @@ void respond_for_missing_group(const exchange_ptr& call,
                                std::function<response(const groups::group_route&)> elsewhere) {
   auto respond = [call, directory, name, elsewhere = std::move(elsewhere)](const error& of_read) {
     const auto route = directory ? directory->route(name) : std::nullopt;
-    error why{error_code::unknown_group, "there is no group " + name, {}};
+    error why{error_code::unknown_group, describe_missing_group(directory.get(), name), {}};
     // Below feature level 2, the directory itself is unknown.
     if (of_read.code != error_code::ok && of_read.code != error_code::unknown_group) {
       why = {error_code::no_leader,

@@ -15,7 +15,8 @@ struct placement_families {
   using family = prometheus::MetricFamily;
   family mode = metrics::gauges("troupe_placement_mode", "1 for the current mode of placement");
   family nodes = metrics::gauges("troupe_placement_node_state", "1 for each node's state");
-  family shards = metrics::gauges("troupe_placement_node_shards", "Shards placed on the node");
+  family shards = metrics::gauges("troupe_placement_node_shards",
+                                  "Groups of apps and kinds placed on the node");
   family moves = metrics::gauges("troupe_placement_moves", "Moves in progress");
   family oldest = metrics::gauges("troupe_placement_oldest_move_seconds",
                                   "Age of the oldest move in progress; 0 if there is none");

@@ -76,7 +76,7 @@ TEST_CASE("a failure is told in the words of whoever refused, whichever interfac
   CHECK(message(400, "caused: user 'ann' already exist!;") ==
         "status 400: user 'ann' already exist!");
   CHECK(message(403, R"({"status":403,"error":"Forbidden","message":"user not found!"})") ==
-        "user not found!; see troupectl login");
+        "user not found; see troupectl login");
 }
 
 TEST_CASE("endpoints are taken as they stand in settings and in a browser, others say what is") {

@@ -31,7 +31,7 @@ TEST_CASE_METHOD(secured_server, "only administrators and users of actors may co
   };
   CHECK(told("nacos", "secret") == "welcome nacos");
   CHECK(told("", admin_token()) == "welcome nacos");
-  CHECK(told("nacos", "wrong") == "user not found!");
+  CHECK(told("nacos", "wrong") == "the user name or the password is wrong");
   CHECK(told("ann", "secret") == "authorization failed!");
   CHECK(told("", token_of("ann")) == "authorization failed!");
   CHECK(told("bob", "secret") == "welcome bob");

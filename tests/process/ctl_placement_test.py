@@ -63,7 +63,7 @@ class CtlPlacementTest(unittest.TestCase):
         self.assertIn("placement enable", self.rejected("placement", "pause"))
         self.wait_findings()
         self.assertEqual(cluster.ctl("placement", "enable", "--repair-after", "10min"),
-                         "placement is running: 3 replicas per shard, repair after 10 min\n")
+                         "placement is running: 3 replicas per group, repair after 10 min\n")
         self.assertIn("repair after 10 min", cluster.ctl("placement", "enable"))
         cluster.wait_converged()
         self.assertIn("add a node", self.rejected("member", "remove", 3))

@@ -157,7 +157,8 @@ outcome list_members(session& s, const std::string& only) {
     std::cout << json{{"groups", shown}} << '\n';
   } else {
     print_configuration(shown);
-    if (groups->is_placed) std::cout << "for the shards of apps: troupectl placement show\n";
+    if (groups->is_placed)
+      std::cout << "for the groups of apps and kinds: troupectl placement show\n";
   }
   return {};
 }
@@ -274,7 +275,7 @@ void add_member_commands(CLI::App& app, command& selected) {
       "no responding majority is rejected; all groups are checked first. Repeat an interrupted\n"
       "command to resume it.\n"
       "With placement enabled, only add, remove and replace apply: the planner chooses the voters\n"
-      "and moves the shards, and remove drains the node first.");
+      "and moves the groups, and remove drains the node first.");
   auto* list = member->add_subcommand("list", "list group members and their replication progress");
   const auto group = std::make_shared<std::string>();
   list->add_option("--group", *group, "only this group (default: all groups)");

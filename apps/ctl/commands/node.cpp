@@ -26,7 +26,7 @@ outcome run_drain(session& s, const node_arguments& given) {
   if (given.cancels) {
     const auto done = send_for_json(s, {"DELETE", node_target(given.id) + "/drain", {}, {}});
     if (!done) return raft::unexpected(done.error());
-    return report(s, *done, given.name() + " is not draining, and can take shards again");
+    return report(s, *done, given.name() + " is not draining, and can take replicas again");
   }
   const auto state = drain_node(s, given.id, !given.returns_at_once);
   if (!state) return raft::unexpected(state.error());
@@ -110,10 +110,10 @@ void add_node_commands(CLI::App& app, command& selected) {
       ->allow_extra_args(false)
       ->envname("TROUPE_IGNORE");
   const auto [drain, given] = add_command(
-      *node, "drain", "move all shards, votes and leaders off a node, and wait for that", selected,
-      run_drain);
+      *node, "drain", "move all replicas, votes and leaders off a node, and wait for that",
+      selected, run_drain);
   drain->add_option("id", given->id, "id of the node")->required()->check(is_id);
-  auto* cancel = drain->add_flag("--cancel", given->cancels, "let the node take shards again");
+  auto* cancel = drain->add_flag("--cancel", given->cancels, "let the node take replicas again");
   drain->add_flag("--no-wait", given->returns_at_once, "start the drain and return")
       ->excludes(cancel);
   drain->footer(

@@ -1,4 +1,4 @@
-// troupectl placement and group move: which nodes hold which shards.
+// troupectl placement and group move: which nodes hold which groups.
 #include <algorithm>
 #include <iostream>
 
@@ -61,7 +61,7 @@ std::string settings_text(const json& placement) {
     return "placement is disabled: every node holds every group";
   }
   return "placement is " + cell(placement.at("mode")) + ": " + cell(placement.at("replicas")) +
-         " replicas per shard, repair after " + duration_text(placement.at("repair_after_ms"));
+         " replicas per group, repair after " + duration_text(placement.at("repair_after_ms"));
 }
 
 /// `wanted` has the members of the route's body.
@@ -81,7 +81,7 @@ void warn_if_stale(const json& shown) {
 }
 
 void print_placed_nodes(const json& nodes) {
-  table lines({"NODE", "ADDRESS", "ZONE", "WEIGHT", "SHARDS", "LEADS", "MIB", "FREE MIB", "STATE"});
+  table lines({"NODE", "ADDRESS", "ZONE", "WEIGHT", "GROUPS", "LEADS", "MIB", "FREE MIB", "STATE"});
   for (const auto& node : nodes) {
     const auto zone = cell(node.at("zone"));
     const auto state = cell(node.at("state"));
@@ -246,12 +246,13 @@ outcome move_group(session& s, const move_arguments& given) {
 }  // namespace
 
 void add_placement_commands(CLI::App& app, command& selected) {
-  auto* parent = app.add_subcommand("placement", "spread the shards of apps over the nodes")
-                     ->require_subcommand(1);
+  auto* parent =
+      app.add_subcommand("placement", "spread the groups of apps and kinds over the nodes")
+          ->require_subcommand(1);
   const auto [enable, settings] = add_command(
-      *parent, "enable", "keep each shard on some nodes only, and repair and balance automatically",
+      *parent, "enable", "keep each group on some nodes only, and repair and balance automatically",
       selected, enable_placement);
-  enable->add_option("--replicas", settings->replicas, "voters per shard (at first 3)")
+  enable->add_option("--replicas", settings->replicas, "voters per group (at first 3)")
       ->check(CLI::IsMember({3, 5}));
   enable
       ->add_option("--repair-after", settings->repair_after,
@@ -264,16 +265,17 @@ void add_placement_commands(CLI::App& app, command& selected) {
   const auto [kind, wanted] = add_command(
       *parent, "kind", "set the replicas and zones of a kind's groups", selected, place_kind);
   kind->add_option("kind", wanted->kind, "name of the kind")->required();
-  kind->add_option("--replicas", wanted->replicas, "voters per group; by default as for shards")
+  kind->add_option("--replicas", wanted->replicas,
+                   "voters per group; by default as placement enable has set")
       ->check(CLI::IsMember({3, 5}));
   kind->add_option("--zones", wanted->zones, "the only zones that may hold them: fra,ams,par")
       ->delimiter(',');
   kind->add_flag("--one-per-zone", wanted->one_per_zone,
                  "no zone gets a second replica of a group, not even as a repair");
-  kind->add_flag("--reset", wanted->resets, "place the kind like any shard again");
+  kind->add_flag("--reset", wanted->resets, "place the kind like any other again");
   kind->footer("The options replace all earlier ones of the kind. Existing groups are moved.");
   const auto [show, shown] = add_command(
-      *parent, "show", "show nodes, shards and moves in progress", selected, show_placement);
+      *parent, "show", "show nodes, groups and moves in progress", selected, show_placement);
   show->add_flag("--all", shown->shows_all, "list every group, even if there are over 40");
   add_command(*parent, "plan", "show the next moves and what the planner waits for, with reasons",
               selected, show_plan);

@@ -281,9 +281,9 @@ class rescue_run {
     print("These groups will be added to the directory", plan_.adopted);
     print("The directory does not know these groups; they are kept, and --adopt adds them",
           plan_.unknown);
-    print("These shards will be replaced with empty ones, and ALL THEIR DATA IS LOST",
+    print("These groups will be replaced with empty ones, and ALL THEIR DATA IS LOST",
           plan_.recreated);
-    print("These shards have no survivor, and stay unavailable", plan_.abandoned);
+    print("These groups have no survivor, and stay unavailable", plan_.abandoned);
   }
 
   [[nodiscard]] outcome without_survivors() const {
@@ -354,8 +354,9 @@ void add_rescue_command(CLI::App& app, command& selected) {
                    "do not ask for confirmation, although writes may be lost");
   rescue->add_flag("--adopt", given->choices.adopts,
                    "add the groups that the directory does not know to it");
-  rescue->add_flag("--recreate-empty", given->choices.recreates,
-                   "replace each shard without survivors with an empty one; its data is lost");
+  rescue->add_flag(
+      "--recreate-empty", given->choices.recreates,
+      "replace each placed group without survivors with an empty one; its data is lost");
 }
 
 }  // namespace troupe::apps

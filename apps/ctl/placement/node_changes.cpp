@@ -144,7 +144,7 @@ std::string outlook_for_new_node(session& s) {
   const auto shown = send_for_json(s, {"GET", "/admin/v1/placement?consistency=local", {}, {}});
   return shown && shown->at("mode") == "paused"
              ? "; placement is paused, so nothing moves to it until: troupectl placement resume"
-             : "; to watch shards move to it: troupectl placement show";
+             : "; to watch groups move to it: troupectl placement show";
 }
 
 }  // namespace

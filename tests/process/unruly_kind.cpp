@@ -1,0 +1,48 @@
+// A server whose kind `tenant` misbehaves on request. While the file that the variable BROKEN names
+// exists, the factory throws for the keys that start with "throws", and does not return for those
+// that start with "hangs". The processor throws for the command "throw". The group `formless` has
+// no text form.
+#include <chrono>
+#include <cstdlib>
+#include <filesystem>
+#include <stdexcept>
+#include <thread>
+#include <troupe/server.hpp>
+
+namespace {
+
+class thrower final : public troupe::processor {
+ public:
+  [[nodiscard]] std::string group() const override { return "formless"; }
+  troupe::reply apply(const troupe::command& entry, troupe::state_batch& batch) override {
+    if (entry.data.view() == "throw") throw std::runtime_error("a bug");
+    batch.put(to_string(entry.index), entry.data.view());
+    return troupe::reply::ok();
+  }
+  [[nodiscard]] troupe::reply query(std::string_view /*request*/,
+                                    const troupe::state_view& /*view*/) const override {
+    return troupe::reply::ok();
+  }
+};
+
+bool is_broken() {
+  const char* const file = std::getenv("BROKEN");
+  return file != nullptr && std::filesystem::exists(file);
+}
+
+std::shared_ptr<troupe::processor> make_thrower(const std::string& group) {
+  if (group.starts_with("tenant:throws") && is_broken()) throw std::runtime_error("no licence");
+  while (group.starts_with("tenant:hangs") && is_broken()) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(50));
+  }
+  return std::make_shared<thrower>();
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  troupe::server server(troupe::without_nacos);
+  server.add(std::make_shared<thrower>());
+  server.add_kind("tenant", make_thrower, troupe::text_form{.help = "any text"});
+  return server.run(argc, argv);
+}
