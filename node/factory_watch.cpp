@@ -6,7 +6,7 @@
 
 namespace troupe::groups {
 
-void factory_watch::enter(failed_start call) {
+void factory_watch::enter(std::string call) {
   const std::lock_guard lock(guard_);
   running_ = std::move(call);
   running_since_ = actors::clock::now();
@@ -14,7 +14,7 @@ void factory_watch::enter(failed_start call) {
 
 void factory_watch::leave() {
   const std::lock_guard lock(guard_);
-  running_.reset();
+  running_.clear();
 }
 
 bool factory_watch::fail(raft::group_id id, failed_start failure) {
@@ -30,15 +30,17 @@ void factory_watch::forget(raft::group_id id) {
 }
 
 std::vector<failed_start> factory_watch::failures() const {
-  constexpr std::chrono::seconds call_time_max{10};
   const std::lock_guard lock(guard_);
   std::vector<failed_start> all;
-  if (running_ && actors::clock::now() - running_since_ > call_time_max) {
-    all.push_back(*running_);
-    all.back().why += " has not returned for over 10 s, so no other replica can start either";
-  }
+  all.reserve(failed_.size());
   for (const auto& [id, failure] : failed_) all.push_back(failure);
   return all;
+}
+
+std::string factory_watch::slow_call() const {
+  constexpr std::chrono::seconds call_time_max{5};
+  const std::lock_guard lock(guard_);
+  return actors::clock::now() - running_since_ > call_time_max ? running_ : std::string();
 }
 
 }  // namespace troupe::groups

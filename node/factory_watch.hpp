@@ -7,7 +7,6 @@
 
 #include <map>
 #include <mutex>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -18,22 +17,23 @@ namespace troupe::groups {
 
 class factory_watch {
  public:
-  /// Until leave(). `call.why` names the function. One thread makes all calls, so one that hangs
-  /// keeps every other replica from starting too.
-  void enter(failed_start call);
+  /// Names the call that runs until leave(). One thread makes all of them, so one that hangs keeps
+  /// every other replica from starting too.
+  void enter(std::string call);
   void leave();
 
   /// False if the group's last attempt has failed too.
   bool fail(raft::group_id id, failed_start failure);
   void forget(raft::group_id id);
 
-  /// Includes a call that has run for over 10 s.
   [[nodiscard]] std::vector<failed_start> failures() const;
+  /// Empty unless one has run for over 5 s.
+  [[nodiscard]] std::string slow_call() const;
 
  private:
   mutable std::mutex guard_;
   std::map<raft::group_id, failed_start> failed_;
-  std::optional<failed_start> running_;
+  std::string running_;
   actors::clock::time_point running_since_;
 };
 

@@ -6,6 +6,7 @@
 #include "actors/aside.hpp"
 #include "actors/contained.hpp"
 #include "actors/system_clock.hpp"
+#include "cluster/directory/app_table.hpp"
 #include "cluster/directory/cluster_directory.hpp"
 #include "cluster/health/report_format.hpp"
 #include "cluster/health/sources.hpp"
@@ -48,27 +49,44 @@ void probe_links(const neighbours& peers, const actors::gather<own_state>& own) 
           }));
 }
 
-/// Sign-ups and removals are no faults, but a factory that fails is one.
-void describe_kinds(const node::internals& inside, const node_status& status,
-                    health::node_report& report) {
+/// A kind's group has no leader while it is being created or removed, which is no fault.
+void note_groups_in_transit(const node::internals& inside, const node_status& status,
+                            health::node_report& report) {
   // The voters start their replicas one after another, so a first election may need a second try.
   constexpr std::chrono::seconds first_election_time{10};
   const auto now = clock::now();
-  const auto directory = inside.cluster->snapshot();
   for (const auto& group : status.groups) {
     if (!group.is_of_kind || !group.core.soft.leader.is_none()) continue;
     const auto entry = inside.groups->find(group.id);
-    const bool is_removed = !entry || !directory->groups.contains(group.id);
+    bool is_removed = !entry;
+    inside.cluster->read([&](const placement::directory& state) {
+      is_removed = is_removed || !state.groups.contains(group.id);
+    });
     if (is_removed ||
         (group.core.commit.is_none() && now - entry->added_at() < first_election_time)) {
       report.replicas[group.name].is_electing = true;
     }
   }
-  for (const auto& [group, kind, why] : inside.replicas->failed_starts()) {
-    report.replicas.try_emplace(
-        group, health::replica_report{.app = kind,
-                                      .is_available = false,
-                                      .problems = {{std::string(health::factory_problem), why}}});
+}
+
+/// The rules take a kind's replica that a node does not report for one that is about to start. So
+/// the node must report each one that is not.
+void note_failed_starts(const node::internals& inside, health::node_report& report) {
+  auto failed = inside.replicas->failed_starts();
+  if (const auto why = inside.replicas->delay(); !why.empty()) {
+    for (const auto directory = inside.cluster->snapshot();
+         const auto& [id, group] : directory->groups) {
+      const auto kind = inside.apps->find(group.app);
+      if (kind && kind->is_kind() && group.desired.contains(report.id)) {
+        failed.push_back({group.name, group.app, why});
+      }
+    }
+  }
+  for (const auto& [group, kind, why] : failed) {
+    if (report.replicas.contains(group) || inside.groups->find(group)) continue;
+    report.replicas[group] = {.app = kind,
+                              .is_available = false,
+                              .problems = {{std::string(health::start_problem), why}}};
   }
 }
 
@@ -79,7 +97,8 @@ health::node_report own_report(const node::internals& inside, const own_state& o
   }
   auto report =
       health::report_of(own.status, own.not_ready, connected, inside.facts->nodes->rejections());
-  describe_kinds(inside, own.status, report);
+  note_groups_in_transit(inside, own.status, report);
+  note_failed_starts(inside, report);
   report.version = codec::release_version();
   report.commit = codec::release_commit();
   report.has_directory_leader = own.has_directory_leader;

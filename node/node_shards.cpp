@@ -228,7 +228,7 @@ void node::internals::start_replica_keeper() {
       if (has_unknown_shards()) mark_as_copies({id});
       const auto start = start_of_shard(*node_.cluster, id, shard.initial, is_copy(id));
       node_.nodes_->set_founding(id, {.start = start, .is_founded = true, .is_shard = true});
-      if (app->is_kind()) factories_.enter({shard.name(), shard.app, "the factory"});
+      if (app->is_kind()) factories_.enter("the factory of " + shard.name());
       auto spec = spec_from(*app, shard, id);
       factories_.leave();
       if (!spec) {
@@ -249,6 +249,7 @@ void node::internals::start_replica_keeper() {
     [[nodiscard]] std::vector<groups::failed_start> failed_starts() const override {
       return factories_.failures();
     }
+    [[nodiscard]] std::string slow_call() const override { return factories_.slow_call(); }
     groups::group_ids take_awaited() override { return node_.groups->awaited().take(); }
     bool stop(const groups::group_ids& ids) override { return node_.stop_shards(ids); }
     bool awaits_kind(raft::group_id id, const persistence::replica_record& shard) override {
@@ -261,7 +262,7 @@ void node::internals::start_replica_keeper() {
                               const persistence::replica_record& shard) override {
       const auto kind = node_.apps->find(shard.app);
       if (!kind || !kind->erased) return;
-      factories_.enter({shard.name(), shard.app, "kind_definition::erased"});
+      factories_.enter("kind_definition::erased of " + shard.name());
       actors::call_back(kind->erased, group_identity{shard.name(), id});
       factories_.leave();
     }

@@ -68,7 +68,7 @@ inline constexpr auto finding_kinds = std::to_array<finding_kind>({
     {"unregistered", "unregistered"},
     {"faulty_query", "faulty_query"},
     {"data_differs", "data_differs", severity::critical},
-    {"factory_failed", "factory", severity::critical},
+    {"not_started", "not started", severity::critical},
     {"replica_fault", "replica fault", severity::critical},
 
     {"app_stopped", "app"},

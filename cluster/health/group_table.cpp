@@ -35,7 +35,7 @@ node_id present_leader(const cluster_picture& cluster, const std::string& group,
   return cluster.leader_of(group) != nullptr || is_unreported ? best.leader : node_id{};
 }
 
-/// A node starts its replica of a new group within moments, and reports a factory that fails.
+/// A node starts its replica of a new group within moments, or reports why it does not.
 bool is_in_service(const cluster_picture& cluster, node_id id, const group_row& row) {
   const auto* node = cluster.find(id);
   if (node == nullptr) return cluster.state_of(id) == node_state::up && !cluster.is_outsider(id);

@@ -259,6 +259,15 @@ void check_readiness(const node_report& node, const cluster_picture& cluster, fi
     return (app != nullptr && app->has_schema_conflict && reason.ends_with(app->problem)) ||
            replica->is_impaired();
   });
+  // A kind's further groups are only counted, and share the cause of those that are listed.
+  const auto listed = reasons;
+  std::erase_if(reasons, [&](const std::string& reason) {
+    const auto prefix = subject_of(reason) + ':';
+    const auto is_open = [&](const std::string& why) {
+      return why != reason && why.starts_with(prefix) && !is_election(node, why);
+    };
+    return reason.ends_with(" more are not ready") && std::ranges::none_of(listed, is_open);
+  });
   if (reasons.empty()) return;
   auto evidence = node_name(node.id) + ": " + first_few(reasons);
   if (std::ranges::all_of(reasons, [&](const auto& why) { return is_election(node, why); })) {

@@ -202,7 +202,7 @@ void check_problems(const cluster_picture& cluster, findings& out) {
     for (const auto* replicas : {&node->replicas, &node->unregistered}) {
       for (const auto& [name, replica] : *replicas) {
         for (const auto& problem : replica.problems) {
-          if (problem.kind == factory_problem) continue;  // see check_factories()
+          if (problem.kind == start_problem) continue;  // see check_starts()
           const bool is_whole_app = problem.kind == "unregistered" && !replica.app.empty();
           // Each of these entries needs a command of its own.
           const bool has_command = problem.kind == "suspended" || is_in_handler(problem);
@@ -243,7 +243,7 @@ void check_problems(const cluster_picture& cluster, findings& out) {
 }
 
 /// One finding per kind, because a factory that fails for one group often fails for all.
-void check_factories(const cluster_picture& cluster, findings& out) {
+void check_starts(const cluster_picture& cluster, findings& out) {
   struct failure {
     std::string first_why;
     node_set nodes;
@@ -252,7 +252,7 @@ void check_factories(const cluster_picture& cluster, findings& out) {
   std::map<std::string, failure> kinds;
   for (const auto* node : cluster.nodes()) {
     for (const auto& [name, replica] : node->replicas) {
-      if (!has_problem(replica, factory_problem)) continue;
+      if (!has_problem(replica, start_problem)) continue;
       auto& found = kinds[replica.app];
       if (found.groups.empty() || name < *found.groups.begin()) {
         found.first_why = replica.problems.front().message;
@@ -264,10 +264,10 @@ void check_factories(const cluster_picture& cluster, findings& out) {
   for (const auto& [kind, found] : kinds) {
     const auto nodes = node_names(found.nodes);
     std::vector groups(found.groups.begin(), found.groups.end());
-    remedy fix("give the factory what it needs, because a call that fails is repeated; or ");
+    remedy fix("remove that cause, and the replicas start by themselves; if it is a bug, ");
     fix.offer("restart " + nodes + " with a fixed program", action::fix_program, found.nodes, kind);
     out.push_back(
-        {kind_named("factory_failed"),
+        {kind_named("not_started"),
          (nodes + " cannot start ").append(first_few(groups)).append(": ") + found.first_why,
          std::move(fix), *found.nodes.begin(), groups.front(), kind});
     groups.resize(std::min(groups.size(), listed_groups_max));
@@ -323,7 +323,7 @@ void check_processor_versions(const cluster_picture& cluster, findings& out) {
 
 void check_processors(const cluster_picture& cluster, findings& out) {
   check_problems(cluster, out);
-  check_factories(cluster, out);
+  check_starts(cluster, out);
   check_missing_processors(cluster, out);
   check_processor_versions(cluster, out);
 }

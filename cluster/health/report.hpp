@@ -35,9 +35,9 @@ struct replica_problem {
   }
 };
 
-/// The problem of a replica that a kind's factory, or its `erased`, keeps from starting. Only
-/// health reports have it, because the node has no replica whose status could.
-inline constexpr std::string_view factory_problem = "factory_failed";
+/// The problem of a kind's replica that its node should run but cannot start, as when the factory
+/// fails. Only health reports have it, because there is no replica whose status could.
+inline constexpr std::string_view start_problem = "not_started";
 
 /// A member of a group, as the leader sees it.
 struct member_progress {

@@ -62,7 +62,9 @@ class group_quorum {
   [[nodiscard]] bool is_without_program(node_id id) const {
     if (is_directory()) return false;
     if (const auto* node = cluster_.find(id)) {
-      return !node->replicas.contains(name_) && !node->apps.contains(placed_.app);
+      const auto* replica = lookup(node->replicas, name_);
+      if (replica != nullptr) return has_problem(*replica, start_problem);
+      return !node->apps.contains(placed_.app);
     }
     const auto* app = lookup(cluster_.placement().apps, placed_.app);
     return app != nullptr && std::ranges::count(app->hosts, id) == 0;

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <filesystem>
 #include <map>
+#include <optional>
 #include <unordered_map>
 #include <utility>
 
@@ -75,18 +76,19 @@ placement::node_list caught_up_members(const raft::core_status& leader,
 }
 
 void add_replica(placement::report_message& report, const group_entry& entry,
-                 const group_status& status, std::uint64_t bytes) {
+                 const group_status& status, std::optional<std::uint64_t> bytes) {
   const auto is_fault = [](const auto& p) { return impairs_replica(p.kind); };
   if (!status.available || entry.is_stand_in() || !held_up(entry).empty() ||
       std::ranges::any_of(status.problems, is_fault)) {
     report.node.unfit_to_lead.push_back(entry.id());
   }
   const auto& core = status.core;
-  if (core.soft.role != raft::role::leader) return;
+  // Without a size, it became the leader only while this report was being made.
+  if (core.soft.role != raft::role::leader || !bytes) return;
   report.groups.push_back(
       {entry.id(),
        core.hard.term,
-       {{}, bytes, core.peers, caught_up_members(core, report.node.unreachable)}});
+       {{}, *bytes, core.peers, caught_up_members(core, report.node.unreachable)}});
 }
 
 /// Blocks.
@@ -100,8 +102,9 @@ void prepare_report(const report_sources& sources,
       all.update([&](auto& report) { report.node.unfit_to_lead.push_back(entry->id()); });
       continue;
     }
-    auto add = [all, entry, bytes = states->estimated_bytes(entry->id())](
-                   const group_status& status, const std::string& /*not_ready*/) {
+    const auto bytes =
+        entry->leads() ? std::optional(states->estimated_bytes(entry->id())) : std::nullopt;
+    auto add = [all, entry, bytes](const group_status& status, const std::string& /*not_ready*/) {
       all.update([&](auto& report) { add_replica(report, *entry, status, bytes); });
     };
     actors::send_urgent(

@@ -57,6 +57,16 @@ std::vector<failed_start> replica_keeper::failed_starts() const {
   return host ? host->failed_starts() : std::vector<failed_start>{};
 }
 
+std::string replica_keeper::delay() const {
+  constexpr std::chrono::seconds step_time_max{10};
+  const auto host = host_.lock();
+  const auto call = host ? host->slow_call() : std::string();
+  const std::lock_guard lock(guard_);
+  if (!busy_since_ || actors::clock::now() - *busy_since_ < step_time_max) return {};
+  if (!call.empty()) return call + " has not returned";
+  return failure_.empty() ? "other replicas have taken over 10 s to start or stop" : failure_;
+}
+
 replica_keeper::time_point replica_keeper::step(shard_replicas& replicas, time_point now) {
   constexpr std::chrono::milliseconds retry_pause{250};
   auto events = inbox_.take();
@@ -76,6 +86,9 @@ replica_keeper::time_point replica_keeper::step(shard_replicas& replicas, time_p
   for (const auto id : events.confirmed) confirming_.erase(id);
   to_retry_.merge(events.confirmed);
 
+  std::unique_lock lock(guard_);
+  if (!busy_since_) busy_since_ = now;
+  lock.unlock();
   bool is_done = false;
   actors::contained("the replica keeper", [&] {
     if (is_all_due_) {
@@ -86,7 +99,10 @@ replica_keeper::time_point replica_keeper::step(shard_replicas& replicas, time_p
     is_done = !has_work || settle(replicas, due, current);
     read_directory();
   });
-  if (!is_done) {
+  if (is_done) {
+    const std::lock_guard done(guard_);
+    busy_since_.reset();
+  } else {
     to_retry_.merge(due);
     to_retry_.merge(current);
   }
@@ -102,13 +118,12 @@ bool replica_keeper::settle(shard_replicas& replicas, const group_ids& due,
   auto next = replicas.settle(due, current);
   to_read_.merge(next.to_read);
   to_retry_.merge(next.to_retry);
-  {
-    const std::lock_guard lock(guard_);
-    unaccounted_ = replicas.unaccounted();
-  }
-  for (const auto& deleted : next.to_confirm) confirm(deleted);
   const auto& failure = next.failure;
-  const bool was_failing = std::exchange(is_failing_, !failure.ok());
+  std::unique_lock lock(guard_);
+  unaccounted_ = replicas.unaccounted();
+  const bool was_failing = !std::exchange(failure_, failure.ok() ? "" : failure.message()).empty();
+  lock.unlock();
+  for (const auto& deleted : next.to_confirm) confirm(deleted);
   if (failure.ok()) return true;
   const bool may_pass = persistence::is_shortage(failure.code()) ||
                         failure.code() == persistence::status_code::stalled;

@@ -15,6 +15,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "actors/fatal.hpp"
@@ -47,6 +48,8 @@ class replica_keeper {
   void after_step(completion done);
   [[nodiscard]] std::vector<unaccounted_replica> unaccounted() const;
   [[nodiscard]] std::vector<failed_start> failed_starts() const;
+  /// Why replicas have had to wait for over 10 s to be started; empty if they have not.
+  [[nodiscard]] std::string delay() const;
   /// Waits for the step in progress, and releases the stores. Idempotent.
   void stop();
 
@@ -69,8 +72,7 @@ class replica_keeper {
 
   // Only the loop uses these.
   bool is_all_due_ = true;
-  bool is_failing_ = false;  ///< the failure is logged
-  group_ids to_read_;        ///< they wait for the next linearizable read
+  group_ids to_read_;  ///< they wait for the next linearizable read
   group_ids reading_;
   group_ids confirming_;
   group_ids to_retry_;
@@ -79,8 +81,10 @@ class replica_keeper {
   group_ids lease_ended_;  ///< in this step
   time_point retry_at_ = actors::loop_actor::idle;
 
-  mutable std::mutex guard_;  ///< of the next field
+  mutable std::mutex guard_;  ///< of the next three fields
   std::vector<unaccounted_replica> unaccounted_;
+  std::optional<time_point> busy_since_;  ///< through steps that have to be repeated
+  std::string failure_;                   ///< of the last step
 
   actors::loop_actor loop_{"replica_keeper", actors::loop_actor::runs::detached};
   actors::inbox<replica_events> inbox_{loop_};

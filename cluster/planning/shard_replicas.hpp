@@ -60,8 +60,10 @@ class replica_host {
   virtual persistence::status raise_level() = 0;
   /// False if another group has the name, or the factory of a kind has failed.
   virtual bool start(raft::group_id id, const persistence::replica_record& shard) = 0;
-  /// Any thread may call this one, and it does not block.
+  /// Any thread may call these two, and they do not block.
   [[nodiscard]] virtual std::vector<failed_start> failed_starts() const { return {}; }
+  /// Names the program's function that has been running for seconds; empty if there is none.
+  [[nodiscard]] virtual std::string slow_call() const { return {}; }
   /// The groups that a request has waited for since the last call.
   [[nodiscard]] virtual group_ids take_awaited() { return {}; }
   /// True once these replicas can write no more. False: call it again later.

@@ -98,8 +98,8 @@ void respond_without_form(const exchange_ptr& call, cluster_view& view,
     });
     if (!is_kind) return response(without_form);
     return answer_of({error_code::no_leader,
-                      "this node does not add kind '" + kind +
-                          "' with a text_form; use another node, or add one to the program",
+                      "group " + name + " exists, but this node does not add its kind with a " +
+                          "text_form; pass one to server::add_kind(), or use a node that has one",
                       {}});
   };
   view.status_of(name, [=](const node_status& node) {

@@ -13,6 +13,7 @@ import unittest
 
 from actor_routes_test import request
 from cluster import Cluster
+from ctl import ctl
 from kinds_test import GROUPS, KindsCase
 from metrics_test import ALERTS, metric, scraped
 from programs import program
@@ -97,10 +98,11 @@ class FactoryTest(UnrulyCase):
         self.assertNotEqual(request(node, "PUT", f"{GROUPS}{name}?timeout_ms=500").status, 200)
         found, = wait_until(lambda: (all := findings(node)) and "1, 2, 3" in all[0]["evidence"]
                             and all, "a finding", poll_s=POLL_S)
-        self.assertEqual((found["kind"], found["group"]), ("factory_failed", name))
+        self.assertEqual((found["kind"], found["group"]), ("not_started", name))
         self.assertIn(cause, found["evidence"])
         self.assertNotIn("network", found["remedy"])
         self.assertEqual(node.get_json(OVERVIEW)["total"]["leaderless"], 1)
+        self.ctl(cluster, "node", "can-stop", "1")  # to deploy the fix
         self.broken.unlink()
         wait_until(lambda: write(node, name) == 200, "a write", poll_s=POLL_S)
         wait_until(lambda: not findings(node), "no finding", poll_s=POLL_S)
@@ -109,7 +111,17 @@ class FactoryTest(UnrulyCase):
         self.check_finding("tenant:throws", "the factory threw an exception: no licence")
 
     def test_a_factory_that_hangs_is_named(self):
-        self.check_finding("tenant:hangs", "the factory has not returned")
+        self.check_finding("tenant:hangs", "the factory of tenant:hangs has not returned")
+
+    def test_doctor_names_the_factory_also_when_it_examines_the_nodes_itself(self):
+        cluster = self.start_unruly(1)
+        other = self.enterContext(Cluster(1))
+        other.start()
+        self.broken.touch()
+        request(cluster.nodes[0], "PUT", f"{GROUPS}tenant:throws?timeout_ms=500")
+        wait_until(lambda: findings(cluster.nodes[0]), "a finding", poll_s=POLL_S)
+        done = ctl(f"{cluster.endpoints()},{other.endpoints()}", "doctor")
+        self.assertEqual(done.stdout.decode().count("no licence"), 1, done.stdout)
 
     def test_removing_the_group_ends_the_finding(self):
         cluster = self.start_unruly(1)
@@ -129,7 +141,8 @@ class OverviewTest(KindsCase):
         page = node.get_json(OVERVIEW + "?of=tenant&contains=:0&offset=8&limit=5")
         self.assertEqual((page["matching"], [each["name"] for each in page["groups"]]),
                          (10, names[8:10]))
-        self.assertEqual([(each["replicas"], each["leaders"]) for each in page["nodes"]], [(12, 12)])
+        self.assertEqual([(each["replicas"], each["leaders"]) for each in page["nodes"]],
+                         [(12, 12)])
         self.assertEqual([(each["name"], each["groups"]) for each in page["kinds"]],
                          [("tenant", 12)])
         self.assertEqual(write(node, "tenant:07", os.urandom(200_000).hex()), 200)
@@ -150,15 +163,13 @@ class OverviewTest(KindsCase):
         self.ctl(cluster, "placement", "enable", "--repair-after", "2s")
         self.fill(cluster, 16)
         self.ctl(cluster, "placement", "pause")
-        node, = [each for each in cluster.nodes if each.id == 1]
+        node = cluster.nodes[0]
 
         def tenants():
             return node.get_json(OVERVIEW + "?of=tenant")
         before = wait_until(lambda: (now := tenants())["total"]["moving"] == 0 and now, "no move")
-        # The directory's leader counts the repairs, so it stays.
-        leader = {each["name"]: each["leader"] for each in
-                  node.get_json("/admin/v1/placement")["groups"]}["cluster:directory"]
-        lost = next(each for each in before["nodes"][1:] if each["id"] != leader and each["leaders"])
+        lost = max(before["nodes"], key=lambda each: each["leaders"])
+        node = cluster.nodes[lost["id"] % 4]
         cluster.nodes[lost["id"] - 1].kill()
         during = wait_until(lambda: (now := tenants())["total"]["leaderless"] == 0
                             and now["kinds"][0]["missing_replica"] and now, "new leaders")
@@ -171,8 +182,8 @@ class OverviewTest(KindsCase):
         self.ctl(cluster, "placement", "resume")
         wait_until(lambda: tenants()["total"]["missing_replica"] == 0, "the repair", poll_s=POLL_S)
         self.assertEqual(tenants()["nodes"][lost["id"] - 1]["replicas"], 0)
-        self.assertEqual([(each["value"], each["count"]) for each in events(node, "repaired")],
-                         [("tenant", lost["replicas"])])
+        self.assertEqual(sum(each["count"] for each in events(node, "repaired")
+                             if each["value"] == "tenant"), lost["replicas"])
         self.assertNotIn("tenant", json.dumps(events(node, "command") + events(node, "move")))
 
 

@@ -54,12 +54,17 @@ def without_series(text: str) -> list[str]:
 
 
 def scrape_all() -> str:
-    """The metrics of a node with a C++ app, then of trouped with TLS, Nacos and a worker app."""
+    """The metrics of a node with a C++ app, of one with a kind, and of trouped with TLS, Nacos and
+    a worker app."""
     with Cluster(1) as cluster:
         node = cluster.nodes[0]
         node.program = program("unruly_app")
         cluster.start()
         with_app = scraped(node)
+    with Cluster(1) as cluster:
+        cluster.nodes[0].program = program("tenants")
+        cluster.start()
+        with_app += scraped(cluster.nodes[0])
     with Cluster(1) as cluster:
         node = cluster.nodes[0]
         secure(cluster)

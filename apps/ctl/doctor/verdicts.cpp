@@ -1,6 +1,7 @@
 #include "apps/ctl/doctor/verdicts.hpp"
 
 #include <algorithm>
+#include <future>
 
 #include "apps/ctl/discovery.hpp"
 #include "apps/ctl/doctor/examination.hpp"
@@ -18,17 +19,19 @@ bool has_one(const json& list, Predicate holds) {
   return std::any_of(list.begin(), list.end(), holds);
 }
 
-/// Null if that node has none, or if the verdict depends on what only a client can find out: which
-/// side of a rejection is right, and whether the rejection still recurs.
-json verdict_from(const session& s, const std::string& endpoint) {
+json any_verdict_from(const session& s, const std::string& endpoint) {
   const auto answer =
       s.client.ask(endpoint, {"GET", "/admin/v1/health", {}, {}}, s.client.timeout());
   auto verdict = answer ? read_json<json>(answer->body).value : json();
+  return verdict.contains("findings") ? verdict : json();
+}
+
+/// Null if that node has none, or if the verdict depends on what only a client can find out: which
+/// side of a rejection is right, and whether the rejection still recurs.
+json verdict_from(const session& s, const std::string& endpoint) {
+  auto verdict = any_verdict_from(s, endpoint);
   const auto is_rejection = [](const json& found) { return found.at("topic") == "refused"; };
-  if (!verdict.contains("findings") || has_one(verdict.at("findings"), is_rejection)) {
-    return nullptr;
-  }
-  return verdict;
+  return verdict.is_null() || has_one(verdict.at("findings"), is_rejection) ? json() : verdict;
 }
 
 bool includes(const json& verdict, const contacted_node& node) {
@@ -38,14 +41,24 @@ bool includes(const json& verdict, const contacted_node& node) {
   });
 }
 
-/// No other route shows a factory that fails, so that finding is kept from a node's verdict.
-json with_failed_factories(json examined, const json& of_node) {
-  for (const auto& found : of_node.is_null() ? json() : of_node.at("findings")) {
-    if (cell(found.at("kind")) != health::factory_problem) continue;
-    examined.at("findings").push_back(found);
-    examined["status"] = found.at("severity");
+/// No other route shows a replica that cannot start, so the nodes' own verdicts supply that
+/// finding.
+void add_failed_starts(json& examined, const session& s, const std::vector<contacted_node>& nodes) {
+  std::vector<std::future<json>> verdicts;
+  verdicts.reserve(nodes.size());
+  for (const auto& node : nodes) {
+    verdicts.push_back(
+        std::async(std::launch::async, any_verdict_from, std::cref(s), node.endpoint));
   }
-  return examined;
+  std::set<json> kinds;
+  for (auto& future : verdicts) {
+    const auto verdict = future.get();
+    for (const auto& found : verdict.is_null() ? json() : verdict.at("findings")) {
+      if (cell(found.at("kind")) != health::start_problem) continue;
+      if (kinds.insert(found.at("app")).second) examined.at("findings").push_back(found);
+      examined["status"] = found.at("severity");
+    }
+  }
 }
 
 }  // namespace
@@ -67,7 +80,12 @@ raft::expected<json, failure> health_verdict(session s) {
   const auto is_included = [&verdict](const auto& node) { return includes(verdict, node); };
   if (verdict.is_null() || !seen.denied.empty() || !std::ranges::all_of(*nodes, is_included)) {
     examine_nodes(s, *nodes, seen);
-    return with_failed_factories(http::describe_verdict<json>(health::diagnose(seen)), verdict);
+    auto examined = http::describe_verdict<json>(health::diagnose(seen));
+    const auto is_kind = [](const auto& app) { return app.second.is_kind; };
+    if (seen.placement && std::ranges::any_of(seen.placement->apps, is_kind)) {
+      add_failed_starts(examined, s, *nodes);
+    }
+    return examined;
   }
   const auto own = http::describe_verdict<json>(health::diagnose(seen)).at("findings");
   auto& findings = verdict.at("findings");

@@ -76,11 +76,13 @@ TEST_CASE("a factory that fails for many groups is one finding, with its excepti
     for (auto& node : seen.nodes) {
       node.replicas[name] = {.app = "tenant",
                              .is_available = false,
-                             .problems = {{"factory_failed", "the factory threw: " + name}}};
+                             .problems = {{"not_started", "the factory threw: " + name}}};
     }
   }
+  seen.nodes[0].not_ready = {"tenant:100: starting", "tenant: 299 more are not ready"};
+  CHECK(check_stop(seen, one)->obstacles.empty());  // or the fix could not be deployed
   CHECK_THAT(only_finding(seen),
-             Contains("factory_failed: nodes 1, 2, 3 cannot start tenant:100, tenant:101, "
+             Contains("not_started: nodes 1, 2, 3 cannot start tenant:100, tenant:101, "
                       "tenant:102 and 297 more: the factory threw: tenant:100;"));
 }
 

@@ -46,7 +46,7 @@ std::vector<fault> faults_of_nodes() {
         s.nodes[1].replicas["a"].problems = {{"of_a_later_release", "why"}};
       },
       [](survey& s) {
-        s.nodes[1].replicas["t:a"].problems = {{"factory_failed", "why"}};
+        s.nodes[1].replicas["t:a"].problems = {{"not_started", "why"}};
       },
       [](survey& s) {
         for (auto& node : s.nodes) node.unregistered["old:0"] = {.app = "old"};
