@@ -7,12 +7,12 @@ import { h } from "./page.js";
 
 /** @typedef {{calls: number[], errors: number, backlog: number}} Totals */
 /**
- * @typedef {{kind: string, time_ms: number, value: string, subjects: string[], count: number}}
- * NodeEvent
+ * @typedef {{kind: string, time_ms: number, value: string, subjects: string[], count: number,
+ * last_ms?: number, pause_ms?: number}} NodeEvent
  */
 /**
  * @typedef {{id: number, uptime_ms: number, total: Totals, apps: Record<string, Totals>, events:
- * NodeEvent[], replica?: any}} NodeActivity
+ * NodeEvent[], writes?: number[], replica?: any}} NodeActivity
  */
 /**
  * @typedef {{time_ms: number, bounds_ms: number[], nodes: NodeActivity[], missing: number[]}}
@@ -28,6 +28,11 @@ const TIMEOUT_MS = 5000;
 /** In place of an app's name. */
 export const WHOLE_CLUSTER = "";
 
+/** The writes of all groups, and their latency. */
+export const writeGraphsOfCluster = [
+  new Graph(t("graph.writes"), "/s"),
+  new Graph(t("graph.writeP99"), "ms"),
+];
 /** @type {Map<string, Graphs>} */
 const graphs = new Map();
 /** @type {Activity | null} */
@@ -106,6 +111,26 @@ function addPoints(app, now, before) {
 }
 
 /**
+ * @param {Activity} now
+ * @param {Activity} before
+ */
+function addWritePoints(now, before) {
+  const rates = Array.from({ length: now.bounds_ms.length + 1 }, () => 0);
+  for (const { id, writes, uptime_ms: uptime } of now.nodes) {
+    const earlier = before.nodes.find((node) => node.id === id);
+    const base = earlier?.writes;
+    if (!base || uptime <= earlier.uptime_ms) continue;
+    writes?.forEach((count, at) => {
+      rates[at] += (1000 * Math.max(0, count - base[at])) / (uptime - earlier.uptime_ms);
+    });
+  }
+  const [writes, latency] = writeGraphsOfCluster;
+  // An older release does not report its writes.
+  writes.add(now.nodes.some((node) => node.writes) ? sum(rates) : null);
+  latency.add(percentile99(rates, now.bounds_ms));
+}
+
+/**
  * Adds a point to each graph. Null if the node does not report its activity, as an older release.
  * @returns {Promise<Activity | null>}
  */
@@ -119,9 +144,11 @@ export async function loadActivity() {
   if (now && before && interval < INTERVAL_MAX_MS) {
     const apps = new Set(now.nodes.flatMap((node) => Object.keys(node.apps)));
     for (const app of [WHOLE_CLUSTER, ...apps]) addPoints(app, now, before);
+    addWritePoints(now, before);
     return now;
   }
-  for (const graph of [...graphs.values()].flatMap((each) => Object.values(each))) {
+  const ofCalls = [...graphs.values()].flatMap((each) => Object.values(each));
+  for (const graph of [...writeGraphsOfCluster, ...ofCalls]) {
     // No figure may stay on the screen as if it were current.
     if (interval < INTERVAL_MAX_MS) graph.add(null);
     else graph.clear();

@@ -50,10 +50,12 @@ export class Rejection extends Error {
   /**
    * @param {number} status
    * @param {string} message
+   * @param {unknown} [code] the error code in the response
    */
-  constructor(status, message) {
+  constructor(status, message, code) {
     super(message || t("error.status", { status }));
     this.status = status;
+    this.code = code;
     /** The signed-in user does not have permission. */
     this.forbidden = status === 403 && /authorization failed/.test(message);
     /** No user is signed in. */
@@ -71,14 +73,13 @@ export class Rejection extends Error {
 /** @param {Response} response */
 async function rejectionOf(response) {
   const text = await response.text();
-  let message = text;
   try {
-    const data = JSON.parse(text);
-    message = typeof data.data === "string" ? data.data : data.message;
+    const { data, message, code } = JSON.parse(text);
+    return new Rejection(response.status, typeof data === "string" ? data : message, code);
   } catch {
     // The body is plain text.
+    return new Rejection(response.status, text);
   }
-  return new Rejection(response.status, message);
 }
 
 /**
@@ -287,11 +288,32 @@ export const cluster = {
    * null}>}
    */
   room: () => json("GET", "/admin/v1/node/room"),
-  nodes: async () => (await json("GET", "/nacos/v1/core/cluster/nodes")).data,
+  /**
+   * Joins two lists that have the same order, because the full list of nodes grows with the groups.
+   * @returns {Promise<{id: number, peer: string, address: string}[]>}
+   */
+  async nodes() {
+    const [{ members }, { data: addresses }] = await Promise.all([
+      cluster.node(),
+      json("GET", "/nacos/v1/core/cluster/simple/nodes"),
+    ]);
+    return members.map((/** @type {any} */ { id, address: peer }, /** @type {number} */ at) => ({
+      id,
+      peer,
+      address: addresses.length === members.length ? addresses[at] : "",
+    }));
+  },
   /** @returns {Promise<string>} */
   metrics: async () => (await request("GET", "/metrics", {}, {})).text(),
-  /** @param {string} [name] of a kind's group that must be listed */
-  groups: (name = "") => json("GET", "/admin/v1/groups", { kinds: "summary", with: name }),
+  /**
+   * @param {import("./overview.js").Selection} selection
+   * @returns {Promise<import("./overview.js").Overview>}
+   */
+  overview: (selection) => json("GET", "/admin/v1/overview", selection),
+  /** This node's replicas. Those of kinds are listed only if they need attention. */
+  groups: () => json("GET", "/admin/v1/groups", { kinds: "summary" }),
+  /** @param {string} name */
+  replica: (name) => json("GET", groupPath(name)),
   /** @returns {Promise<{name: string, help: string, state_query: string | null}[]>} */
   calls: async () => (await json("GET", "/admin/v1/calls")).groups,
   /**
@@ -320,9 +342,16 @@ export const cluster = {
     ),
 };
 
-export const placement = {
-  show: () => json("GET", "/admin/v1/placement"),
-  plan: () => json("GET", "/admin/v1/placement/plan"),
+export const kinds = {
+  /** @param {string} name KIND:KEY */
+  create: (name) => json("PUT", groupPath(name)),
+  /**
+   * @param {string} name
+   * @returns {Promise<string>} KIND:KEY@ID
+   */
+  exactName: async (name) => (await json("GET", `${groupPath(name)}/id`)).exact_name,
+  /** @param {string} name */
+  remove: (name) => json("DELETE", groupPath(name)),
 };
 
 export const namespaces = {

@@ -6,6 +6,7 @@ import { formatExact } from "./exact_json.js";
 import { health } from "./health.js";
 import { chooseOtherLanguage, locale, t } from "./language.js";
 import { loadModules, modules } from "./modules.js";
+import { knownKinds } from "./overview.js";
 import { button, h, nodesOf, notice, replace, tag } from "./page.js";
 import { accountsPage } from "./pages/accounts.js";
 import { actorPage } from "./pages/actor.js";
@@ -17,6 +18,8 @@ import { findingsTable, healthTag } from "./pages/findings.js";
 import { groupPage } from "./pages/group.js";
 import { groupsPage } from "./pages/groups.js";
 import { keysPage } from "./pages/keys.js";
+import { kindPage } from "./pages/kind.js";
+import { mapPage } from "./pages/map.js";
 import { namespacesPage } from "./pages/namespaces.js";
 import { nodesPage } from "./pages/nodes.js";
 import { reshardingBehind, reshardingNotice } from "./pages/resharding.js";
@@ -24,7 +27,6 @@ import { runPage } from "./pages/run.js";
 import { runsPage } from "./pages/runs.js";
 import { servicePage } from "./pages/service.js";
 import { servicesPage } from "./pages/services.js";
-import { shardsPage } from "./pages/shards.js";
 import { startPage } from "./pages/start.js";
 import { workflowsPage } from "./pages/workflows.js";
 import { pathOf } from "./root.js";
@@ -57,9 +59,11 @@ const PAGES = {
   config: configurationPage,
   namespaces: namespacesPage,
   keys: keysPage,
-  shards: shardsPage,
+  map: mapPage,
+  shards: mapPage, // for bookmarks
   groups: groupsPage,
   group: groupPage,
+  kind: kindPage,
   nodes: nodesPage,
   users: accountsPage,
 };
@@ -72,19 +76,21 @@ const SECTION = {
   service: "services",
   config: "configs",
   group: "groups",
+  kind: "groups",
+  shards: "map",
 };
 const NAVIGATION = /** @type {const} */ ([
   "start",
-  "apps",
-  "workflows",
-  "shards",
+  "map",
   "groups",
   "nodes",
+  "apps",
+  "workflows",
   "keys",
   "users",
 ]);
 /** Sections that are listed only for administrators. */
-const FOR_ADMINISTRATORS = new Set(["shards", "groups", "nodes", "keys", "users"]);
+const FOR_ADMINISTRATORS = new Set(["map", "groups", "nodes", "keys", "users"]);
 /** Sections that exist only with the Nacos module. */
 const OF_NACOS = new Set(["services", "configs", "namespaces"]);
 
@@ -92,12 +98,12 @@ const OF_NACOS = new Set(["services", "configs", "namespaces"]);
 const exists = (name) =>
   Object.hasOwn(PAGES, name) && (modules.hasNacos || !OF_NACOS.has(SECTION[name] ?? name));
 
-let hasShards = false;
+let hasApps = false;
 
-/** Only apps have shards and workflows. */
-async function findShards() {
+/** Only apps have workflows. */
+async function findApps() {
   try {
-    hasShards = session.isAdministrator && (await apps.names()).length > 0;
+    hasApps = session.isAdministrator && (await apps.names()).length > 0;
   } catch {
     // The page itself shows the error.
   }
@@ -106,8 +112,7 @@ async function findShards() {
 /** @param {string} section */
 const isListed = (section) =>
   exists(section) &&
-  (section !== "shards" || hasShards) &&
-  (section !== "workflows" || hasShards || !session.isAdministrator) &&
+  (section !== "workflows" || hasApps || !session.isAdministrator) &&
   (section === "apps" || section === "workflows"
     ? session.mayUse()
     : session.isAdministrator || !FOR_ADMINISTRATORS.has(section));
@@ -116,6 +121,7 @@ const main = h("main", { id: "main", tabindex: "-1" });
 const indicator = h("span", { class: "indicator", role: "status", "aria-live": "polite" });
 const summary = h("div");
 const findings = h("section", { class: "findings", "aria-label": t("findings") });
+const secondaryFindings = h("section", { class: "findings secondary" });
 const navigation = h("nav", { "aria-label": t("pages") });
 const namespaceField = h("select", { id: "namespace", onchange: chooseNamespace });
 const user = h("span", { class: "account" });
@@ -141,9 +147,10 @@ function noteResponse(responds) {
 }
 
 function showFindings() {
-  const concerns = current?.concerns;
+  const { concerns, isSecondary = () => false } = current ?? {};
   replace(summary, current?.summary?.());
-  replace(findings, concerns && findingsTable(concerns));
+  replace(findings, concerns && findingsTable(concerns, (finding) => !isSecondary(finding)));
+  replace(secondaryFindings, concerns && findingsTable(concerns, isSecondary));
 }
 
 /** @param {Rejection} rejection */
@@ -186,7 +193,9 @@ async function refresh(page) {
   const isOver = () => page !== current || asked !== page.asked;
   clearTimeout(page.timer);
   try {
+    const kindsBefore = knownKinds.size;
     const data = await page.load();
+    if (knownKinds.size > kindsBefore) showFindings();
     if (isOver()) return;
     noteResponse(true);
     page.loaded = { data };
@@ -209,7 +218,8 @@ async function refresh(page) {
       if (!(failure instanceof TypeError)) console.error(failure);
     }
   }
-  if (!document.hidden) page.timer = window.setTimeout(() => refresh(page), REFRESH_MS);
+  const pauseMs = (!isLost && page.loaded && page.refreshMs?.(page.loaded.data)) || REFRESH_MS;
+  if (!document.hidden) page.timer = window.setTimeout(() => refresh(page), pauseMs);
 }
 
 function open() {
@@ -238,7 +248,8 @@ function open() {
   showNavigation(section, namespace);
   main.replaceChildren(...nodesOf(page.frame(page.region)));
   if (!page.region.isConnected) main.append(page.region);
-  main.querySelector("h1")?.after(summary, findings);
+  main.querySelector(".titled, h1")?.after(summary, findings);
+  main.append(secondaryFindings);
   showFindings();
   refresh(page);
 }
@@ -405,11 +416,11 @@ session.watch(async () => {
   health.restart();
   showUser();
   showNamespaces();
-  await findShards();
+  await findApps();
   open();
 });
 health.restart();
 showUser();
-await findShards();
+await findApps();
 open();
 await showNamespaces();

@@ -13,9 +13,12 @@ import { locale, t } from "./language.js";
  * @property {(region: HTMLElement) => Child[]} frame
  * @property {() => Promise<any>} load
  * @property {(data: any) => Child} show
+ * @property {(data: any) => number | null} [refreshMs] until the next load; null for the default
  * @property {(finding: import("./health.js").Finding) => boolean} [concerns] selects the findings
  *   that are listed below the heading, whether or not `load` succeeds. With it, `show` may also
  *   use the verdict's status and nodes
+ * @property {(finding: import("./health.js").Finding) => boolean} [isSecondary] selects those of
+ *   them that are listed at the end instead, so that they do not push the page out of view
  * @property {() => Child} [summary] shown above those findings, and again when the verdict changes
  * @property {() => void} [close] called when the page is left
  */

@@ -31,6 +31,10 @@ window.fetch = async (target, ...more) => {
   return Response.json(activity);
 };
 """
+ROWS = """
+const table = [...document.querySelectorAll("main table")].find(t => t.ariaLabel === arguments[0]);
+return [...table?.tBodies[0].rows ?? []].map(row => [...row.cells].map(cell => cell.innerText));
+"""
 
 
 def table(language):
@@ -101,6 +105,10 @@ class ConsoleCase(unittest.TestCase):
 
     def published(self, data_id):
         return self.ask("GET", f"{CONFIGS}?dataId={data_id}&group=DEFAULT_GROUP")
+
+    def rows(self, caption, language="english"):
+        """The texts of the cells of the table whose caption has this key."""
+        return self.browser.run(ROWS, label(caption, language))
 
     def overflow_px(self):
         """How many pixels the page is wider than the window."""

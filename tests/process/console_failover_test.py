@@ -15,9 +15,9 @@ ELECTION_TIMEOUT_MS = 1000
 LEADS = [label("leader"), ""]
 FOLLOWS = [label("member.following"), label("transfer")]
 IS_DOWN = [label("member.unresponsive"), ""]
-ROWS = """
-const table = [...document.querySelectorAll("main table")].find(t => t.ariaLabel === arguments[0]);
-return [...table?.tBodies[0].rows ?? []].map(row => [...row.cells].map(cell => cell.innerText));
+BOTTOM_OF = """
+const table = document.querySelector(`table[aria-label="${arguments[0]}"]`);
+return table.getBoundingClientRect().bottom + scrollY;
 """
 COUNT_LOADS = """
 const fetchFromNode = window.fetch;
@@ -53,9 +53,6 @@ class ConsoleFailoverTest(ConsoleCase):
         self.go(f"group/{KV}")
         self.wait_members({leader: LEADS, self.node: FOLLOWS, other: FOLLOWS})
         return leader, self.node, other
-
-    def rows(self, caption: str) -> list[list[str]]:
-        return self.browser.run(ROWS, label(caption))
 
     def wait_members(self, states: dict[Node, list[str]]) -> None:
         wanted = {label("node", id=node.id): state for node, state in states.items()}
@@ -94,6 +91,10 @@ class ConsoleFailoverTest(ConsoleCase):
         self.go(f"group/{KV}", follower)
         self.wait_members({old: IS_DOWN, new: LEADS, follower: FOLLOWS})
         self.wait_changes((old, new))
+        self.assertIn([label("node", id=old.id), label("voter"), "–", "–"],
+                      [[row[1], *row[3:6]] for row in self.rows("members")])
+        browser.wait_text(".findings", "node_down")
+        self.assertLess(browser.run(BOTTOM_OF, label("leaderChanges")), WIDE[1])
         self.assertEqual(self.rows("leaderChanges")[0][-1], browser.run(
             "return import('./page.js').then(page => page.duration(arguments[0]))", pause_ms))
 

@@ -17,13 +17,10 @@ window.fetch = async (target, ...more) => {
                                        : Response.json(verdict);
   }
   const response = await fetchFromNode.call(window, target, ...more);
-  if (!/admin.v1.groups(\\?|$)/.test(target)) return response;
-  const all = await response.json();
-  const kv = all.groups.find((group) => group.name === "kv");
-  all.unregistered = [{ ...kv, name: "orders_old", role: "unregistered" }];
-  kv.version = { active: 2, lowest: 1, highest: 3, pinned: 2 };
-  kv.processor_exceptions = 17;
-  return Response.json(all);
+  if (/admin.v1.groups.orders_old$/.test(target)) return Response.json({ role: "unregistered" });
+  if (!/admin.v1.groups.kv$/.test(target)) return response;
+  const version = { active: 2, lowest: 1, highest: 3, pinned: 2 };
+  return Response.json({ ...await response.json(), version, processor_exceptions: 17 });
 };
 """
 
@@ -112,7 +109,7 @@ class ConsoleHealthTest(ConsoleCase):
         findings, expected = [], []
         for named, links in (
                 ({}, ["nodes"]),
-                ({"kind": "move", "group": "shop:1"}, ["group/shop%3A1", "shards"]),
+                ({"kind": "move", "group": "shop:1"}, ["group/shop%3A1", "map"]),
                 ({"group": "g0", "groups": groups},
                  [f"group/{g}" for g in groups[:5]] + ["groups"]),
                 ({"kind": "dead_letters", "app": "a"}, ["app/a", "app/a?at=deadLetters"]),

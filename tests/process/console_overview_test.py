@@ -17,7 +17,9 @@ FIRST_APP = ".overview tbody tr:first-child"
 REPLACE_ACTIVITY = """
 const text = arguments[0];
 const totals = (calls, errors, backlog) => ({ calls, errors, backlog });
-const node = (id, uptime_ms, total) => ({ id, uptime_ms, total, apps: {}, events: [
+const node = (id, uptime_ms, total) => ({ id, uptime_ms, total, apps: {},
+  writes: total.calls.map((count, at) => (at === 0 ? count / 2 : 0)), events: [
+  { kind: "repaired", time_ms: id, last_ms: 9000, value: "tenant", subjects: [], count: 90 },
   { kind: "command", time_ms: id, value: text, subjects: [text], count: 1 },
   { kind: "disconnect", time_ms: id, value: "3", subjects: [], count: 1 },
   { kind: "of_a_newer_release", time_ms: id, value: "", subjects: [], count: 1 }] });
@@ -104,7 +106,11 @@ class ConsoleOverviewTest(ActorsCase):
         self.go("start")
         browser.wait_text("main", label("changes"))
         browser.run(REPLACE_ACTIVITY, MARKUP)
-        wait_until(lambda: self.figures() == ["100 /s", "19.8 ms", "3 /s", "7"], "the figures")
+        wait_until(lambda: self.figures() == ["25 /s", "9.9 ms", "100 /s", "19.8 ms", "3 /s", "7"],
+                   "the figures")
+        # The loss of the missing node is listed before the later repairs.
+        self.assertRegex(browser.text(".changes"), "(?s)^" + label("change.disconnect", node=3)
+                         + ".*" + label("change.repaired", count=180, kind="tenant"))
         self.assertIn(label("start.missing", nodes="node 3"), browser.text("main"))
         self.assertEqual(browser.text(".changes code").split("\n"), [MARKUP] * 2)
         self.assertEqual(browser.text("[data-kind=disconnect] .dim").split("\n"),
@@ -114,7 +120,7 @@ class ConsoleOverviewTest(ActorsCase):
         self.assertLessEqual(self.overflow_px(), 0)
         browser.run("window.isOlderRelease = true")
         browser.wait_text("main", label("start.noActivity"))
-        self.assertEqual(self.figures(), ["–"] * 4)
+        self.assertEqual(self.figures(), ["–"] * 6)
 
     def test_an_app_with_an_older_leader_lists_keys_and_names_the_missing_node(self):
         self.call("older", "record")
@@ -159,7 +165,8 @@ class ConsoleOverviewTest(ActorsCase):
         cluster.transfer("sample", cluster.node(2))  # so that the next transfer sends a command
         cluster.transfer("sample", lost)
         browser.wait_text(".changes", "POST /admin/v1/groups/sample/transfer")
-        browser.wait_text("[data-kind=election]", "Node 3")
+        wait_until(lambda: re.search(r"to .*node\s3", browser.text("[data-kind=election]")),
+                   "the transfer")
         lost.kill()
         browser.wait_text(".node[data-state=down]", "node 3")
         browser.wait_text(".changes", label("change.disconnect", node=3))

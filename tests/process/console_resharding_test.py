@@ -30,7 +30,7 @@ class ConsoleReshardingTest(ConsoleCase):
 
         for page in "start", "apps":
             self.go(page)
-            browser.wait_text("main > section:last-child td .tag", label("app.resharding"))
+            browser.wait_text("[aria-label=Content] td .tag", label("app.resharding"))
             browser.wait_text(".findings .tag", label("app.resharding"))
             self.screenshot(f"resharding-{page}")
             self.assertEqual(browser.text(ERRORS), "")

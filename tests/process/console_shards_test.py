@@ -1,4 +1,4 @@
-"""How the console shows shards, moves and their reasons."""
+"""How the console's map shows shards, moves and their reasons."""
 
 import signal
 import unittest
@@ -16,7 +16,7 @@ const zone = arguments[0];
 const fetchFromNode = window.fetch;
 window.fetch = async (target, ...more) => {
   const response = await fetchFromNode(target, ...more);
-  if (!/admin.v1.placement$/.test(target)) return response;
+  if (!/admin.v1.overview/.test(target)) return response;
   const shown = await response.json();
   shown.nodes[0].zone = zone;
   return Response.json(shown);
@@ -35,7 +35,7 @@ class ConsoleShardsTest(ConsoleCase):
     def test_shards_are_shown_by_zone_and_node_with_their_moves(self):
         browser, cluster = self.browser, self.cluster
         self.go("start")
-        browser.click("header nav a", label("shards"))
+        browser.click("header nav a", label("map"))
         browser.wait_text("main", "troupectl placement enable")
         self.assertEqual(browser.text(".zone h2").split("\n"), ["Zone a", "Zone b", "Zone c"])
 
@@ -45,7 +45,7 @@ class ConsoleShardsTest(ConsoleCase):
         self.go("group/bank:5", new)
         browser.wait_text("main table", label("member.following"))
         browser.run(OLDER_NODES, [1, 2, 3])
-        browser.wait_text("main", label("shards.elsewhere"))
+        browser.wait_text("main", label("group.elsewhere"))
         browser.click("main td a", label("node", id=2))
         browser.wait_text("main", label("group.committed"))
         self.go("app/bank", new)
@@ -55,7 +55,7 @@ class ConsoleShardsTest(ConsoleCase):
         cluster.wait_converged()
         new.pause()
         cluster.ctl("group", "move", "bank:5", "--from", 1, "--to", 4, at=self.node.http_address)
-        self.go("shards")
+        self.go("shards?of=bank")
         browser.wait_text("main", label("move.requested"))
         self.assertEqual(browser.text("[data-node='4'] .arrives"), "bank:5")
         self.assertEqual(browser.text("[data-node='1'] .leaves"), "bank:5")
@@ -63,12 +63,12 @@ class ConsoleShardsTest(ConsoleCase):
         self.screenshot("shards")
         browser.wait_no_text("main", label("move.requested"))
         browser.wait_text("main", label("wait.paused"))
-        self.assertEqual(browser.text("[data-node='4'] .shard"), "bank:5")
+        self.assertEqual(browser.text("[data-node='4'] .replica"), "bank:5")
         self.assertNotIn("bank:5", browser.text("[data-node='1']"))
 
         browser.type("main input", ":3")
         browser.wait_no_text("[data-node='2']", "bank:5")
-        self.assertEqual(browser.text("[data-node='2'] .shard"), "bank:3")
+        self.assertEqual(browser.text("[data-node='2'] .replica"), "bank:3")
 
         browser.click("header button", "中文")
         browser.wait_text("main", label("wait.paused", "chinese"))

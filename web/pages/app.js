@@ -68,7 +68,7 @@ const statusOf = (app, hasWorkflows, refresh) => [
     app.shard_count > 1 &&
       card(
         t("shards.count"),
-        h("a", { href: linkTo("shards", [], { name: `${app.name}:` }) }, number(app.shard_count)),
+        h("a", { href: linkTo("map", [], { of: app.name }) }, number(app.shard_count)),
       ),
   ),
 ];

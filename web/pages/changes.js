@@ -1,44 +1,126 @@
 // The cluster's recent changes: the events of all nodes as one list, newest first.
 import { t } from "../language.js";
-import { ago, date, h, long, number } from "../page.js";
+import { ago, date, duration, h, long, number } from "../page.js";
 
-/** @typedef {import("../activity.js").NodeEvent & {nodes: number[]}} Change */
+/**
+ * `nodes` have reported it, and `counts` has the occurrences on each of them.
+ * @typedef {import("../activity.js").NodeEvent & {last_ms: number, nodes: number[], counts:
+ * Record<number, number>}} Change
+ */
 
 const CHANGES_MAX = 50;
 /** Several nodes report the same event within this time. */
 const SAME_EVENT_MS = 5000;
 const SEEN_BY_SEVERAL = new Set(["disconnect", "reconnect", "version", "level"]);
+/** As in actors/recent_events.cpp. */
+const SAME_BURST_MS = 30_000;
+/**
+ * What happened to the groups of a kind: the texts for one group and for several.
+ * @type {Map<string, import("../language.js").TextKey[]>}
+ */
+const OF_KINDS = new Map([
+  ["created", ["change.createdOne", "change.created"]],
+  ["removed", ["change.removedOne", "change.removed"]],
+  ["repaired", ["change.repairedOne", "change.repaired"]],
+  ["moved", ["change.movedOne", "change.moved"]],
+]);
 const NAMES_MAX = 3;
 
 /**
- * @param {import("../activity.js").Activity} activity
- * @returns {(Change & {age: string})[]}
+ * Whether each node counts only its own part of such events.
+ * @param {Change} change
  */
-export function changesOf({ nodes, time_ms: now }) {
+const isSummed = ({ kind, value }) => OF_KINDS.has(kind) || (kind === "election" && value !== "");
+
+/**
+ * @param {Change} change
+ * @param {Change} event which ended no later
+ */
+const includes = (change, event) =>
+  change.kind === event.kind &&
+  change.value === event.value &&
+  (isSummed(event)
+    ? change.time_ms - event.last_ms <= SAME_BURST_MS
+    : SEEN_BY_SEVERAL.has(event.kind) && change.time_ms - event.last_ms < SAME_EVENT_MS);
+
+/**
+ * @param {Change} change
+ * @param {Change} event of one node
+ */
+function merge(change, event) {
+  const [node] = event.nodes;
+  change.nodes = [...new Set([...change.nodes, node])].sort((a, b) => a - b);
+  change.subjects = [...new Set([...change.subjects, ...event.subjects])];
+  if (!isSummed(event)) return;
+  change.time_ms = Math.min(change.time_ms, event.time_ms);
+  change.count += event.count;
+  change.counts[node] = (change.counts[node] ?? 0) + event.count;
+  change.pause_ms = Math.max(change.pause_ms ?? 0, event.pause_ms ?? 0);
+}
+
+/**
+ * Newest first.
+ * @param {import("../activity.js").Activity} activity
+ */
+export function changesOf({ nodes }) {
   const events = nodes.flatMap(({ id, events: own }) =>
-    own.map((event) => ({ ...event, nodes: [id] })),
+    own.map((event) => ({
+      last_ms: event.time_ms,
+      ...event,
+      // A leader that is elected again has not moved.
+      value: event.kind === "election" && event.value === String(id) ? "" : event.value,
+      nodes: [id],
+      counts: { [id]: event.count },
+    })),
   );
   /** @type {Change[]} */
   const changes = [];
-  for (const event of events.sort((a, b) => b.time_ms - a.time_ms)) {
-    const same = changes.find(
-      ({ kind, value, time_ms: time }) =>
-        kind === event.kind && value === event.value && time - event.time_ms < SAME_EVENT_MS,
-    );
-    if (same && SEEN_BY_SEVERAL.has(event.kind)) {
-      same.nodes = [...new Set([...same.nodes, ...event.nodes])].sort((a, b) => a - b);
-      same.subjects = [...new Set([...same.subjects, ...event.subjects])];
-    } else if (changes.length < CHANGES_MAX) {
-      changes.push(event);
-    }
+  for (const event of events.sort((a, b) => b.last_ms - a.last_ms)) {
+    const same = changes.find((change) => includes(change, event));
+    if (same) merge(same, event);
+    else changes.push(event);
   }
-  return changes.map((change) => ({
+  return changes;
+}
+
+/**
+ * The changes to list. The loss of a node that is still missing stays at the top.
+ * @param {import("../activity.js").Activity} activity
+ */
+export function recentChanges(activity) {
+  const { missing, time_ms: now } = activity;
+  const all = changesOf(activity);
+  const losses = missing.flatMap(
+    (id) => all.find(({ kind, value }) => kind === "disconnect" && value === String(id)) ?? [],
+  );
+  return [...new Set([...losses, ...all])].slice(0, CHANGES_MAX).map((change) => ({
     ...change,
     age:
-      now - change.time_ms < 60_000
+      now - change.last_ms < 60_000
         ? t("change.now")
-        : t("change.ago", { time: ago(change.time_ms, now) }),
+        : t("change.ago", { time: ago(change.last_ms, now) }),
   }));
+}
+
+/** @param {Change} election */
+export const newLeadersOf = ({ nodes, counts }) =>
+  t("change.to", {
+    nodes: nodes.map((id) => t("change.share", { id, count: number(counts[id]) })).join(", "),
+  });
+
+/**
+ * @param {Change} election in groups whose former leader is known
+ * @returns {[string, string]}
+ */
+function leaderMoveWords(election) {
+  const { value: from, subjects, count, nodes, pause_ms: pauseMs = 0 } = election;
+  const pause = t("change.pause", { pause: duration(pauseMs) });
+  return count === 1
+    ? [t("change.leaderMoved", { group: subjects[0], from, to: nodes[0] }), pause]
+    : [
+        t("change.leadersMoved", { count: number(count), from }),
+        `${newLeadersOf(election)} · ${pause}`,
+      ];
 }
 
 /**
@@ -46,10 +128,14 @@ export function changesOf({ nodes, time_ms: now }) {
  * @param {Change} change
  * @returns {[import("../page.js").Child, string] | undefined}
  */
-function wordsOf({ kind, value, subjects, count, nodes }) {
+function wordsOf(change) {
+  const { kind, value, subjects, count, nodes } = change;
   const node = nodes[0];
   const names = subjects.slice(0, NAMES_MAX).join(", ") + (subjects.length > NAMES_MAX ? ", …" : "");
   const seenBy = t("change.seenBy", { nodes: nodes.map((id) => t("node", { id })).join(", ") });
+  const [one, several] = OF_KINDS.get(kind) ?? [];
+  if (one && count === 1) return [t(one, { group: names }), ""];
+  if (several) return [t(several, { count: number(count), kind: value }), names];
   switch (kind) {
     case "start":
       return [t("change.start", { node }), t("change.release", { version: value })];
@@ -58,6 +144,7 @@ function wordsOf({ kind, value, subjects, count, nodes }) {
     case "reconnect":
       return [t("change.reconnect", { node: value }), seenBy];
     case "election":
+      if (value) return leaderMoveWords(change);
       return [t(count > 1 ? "change.elections" : "change.election", { node, count }), names];
     case "move":
       return [h("span", { lang: "en" }, value), t("change.planner")];
@@ -74,7 +161,7 @@ function wordsOf({ kind, value, subjects, count, nodes }) {
   }
 }
 
-/** @param {ReturnType<typeof changesOf>} changes */
+/** @param {ReturnType<typeof recentChanges>} changes */
 export const changesList = (changes) =>
   h(
     "ol",
@@ -93,7 +180,7 @@ export const changesList = (changes) =>
           "li",
           { "data-kind": change.kind },
           h("div", {}, words[0], h("div", { class: "dim" }, long(words[1]))),
-          h("span", { class: "dim", title: date(change.time_ms) }, change.age),
+          h("span", { class: "dim", title: date(change.last_ms) }, change.age),
         )
       );
     }),

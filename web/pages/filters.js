@@ -78,6 +78,26 @@ export function filtersOf({ query, refresh }) {
         ` ${label}`,
       ),
     /**
+     * @param {string} label
+     * @param {string} name
+     * @param {[string, string][]} choices values with their texts
+     */
+    choice: (label, name, choices) =>
+      h(
+        "label",
+        {},
+        label,
+        h(
+          "select",
+          {
+            value: query.get(name) ?? "",
+            onchange: (/** @type {Event & {target: HTMLSelectElement}} */ event) =>
+              change(name, event.target.value),
+          },
+          choices.map(([value, text]) => h("option", { value }, text)),
+        ),
+      ),
+    /**
      * Links to the first and the next page of a list whose length is unknown.
      * @param {string} parameter holds the page's start
      * @param {string | number | bigint | null} next

@@ -2,6 +2,7 @@
 import { linkTo } from "../address.js";
 import { health } from "../health.js";
 import { t } from "../language.js";
+import { knownKinds } from "../overview.js";
 import { command, h, long, number, table, tag } from "../page.js";
 import { namesResharding } from "./resharding.js";
 
@@ -35,7 +36,7 @@ const severityTag = ({ kind, severity, evidence }) =>
     : healthTag(severity);
 
 const GROUPS_MAX = 5;
-/** The kinds of findings that the page of shards explains. */
+/** The kinds of findings that the map explains. */
 const OF_PLACEMENT = new Set(["directory", "missing_replica", "move", "placement", "zone"]);
 /**
  * The section of an app's page that lists what a kind of finding is about.
@@ -56,6 +57,7 @@ const APP_SECTIONS = new Map([
  * @returns {[string, string][]} addresses with their texts
  */
 function placesInApp({ kind, actor }, app) {
+  if (knownKinds.has(app)) return [[linkTo("kind", [app]), t("finding.kind", { kind: app })]];
   /** @type {[string, string][]} */
   const places = [[linkTo("app", [app]), t("finding.app", { app })]];
   const isRun = kind === "effect_failing" && actor;
@@ -82,7 +84,7 @@ function affectedBy(finding) {
     places.push([linkTo("group", [name]), t("finding.group", { group: name })]);
   }
   if (groups.length > GROUPS_MAX) places.push([linkTo("groups"), t("finding.moreGroups")]);
-  if (OF_PLACEMENT.has(kind)) places.push([linkTo("shards"), t("shards")]);
+  if (OF_PLACEMENT.has(kind)) places.push([linkTo("map"), t("map")]);
   if (node) places.push([linkTo("nodes", [], { at: `node ${node}` }), t("node", { id: node })]);
   if (places.length === 0) places.push([linkTo("nodes"), t("cluster")]);
   return places.map(([href, text]) =>
@@ -117,9 +119,12 @@ const concernsAll = ({ severity, group, app }) => severity === "critical" && !gr
 /**
  * Nothing if there are no such findings.
  * @param {(finding: Finding) => boolean} concerns
+ * @param {(finding: Finding) => boolean} isListed for a page that lists its findings in two places
  */
-export function findingsTable(concerns) {
-  const findings = health.verdict.findings.filter((each) => concerns(each) || concernsAll(each));
+export function findingsTable(concerns, isListed) {
+  const findings = health.verdict.findings
+    .filter((each) => concerns(each) || concernsAll(each))
+    .filter(isListed);
   /** @param {Finding} finding */
   const rank = (finding) => WORST_FIRST.indexOf(finding.severity);
   const rows = [...findings]

@@ -1,10 +1,11 @@
 // One Raft group as its leader sees it: each member's progress, leadership transfer, and the last
 // changes of leader.
 import { linkTo } from "../address.js";
-import { cluster, placement } from "../api.js";
+import { cluster, Rejection } from "../api.js";
 import { confirm } from "../dialog.js";
 import { graphCards } from "../graph.js";
 import { t } from "../language.js";
+import { knownKinds, loadOverview } from "../overview.js";
 import { button, card, date, duration, h, long, notice, number, table, tag } from "../page.js";
 import { healthTag, nodeState } from "./findings.js";
 import { callsOf } from "./group_calls.js";
@@ -62,7 +63,8 @@ function stateOf(view, { id, state }) {
  */
 function memberRow(view, member, refresh) {
   const { group } = view;
-  const known = member.match !== null;
+  // A new leader reports 0 for a member that has not responded to it.
+  const known = member.match > 0 || (member.match === 0 && !isUnresponsive(view, member.id));
   return {
     class: isUnresponsive(view, member.id) && "bad",
     cells: [
@@ -70,8 +72,8 @@ function memberRow(view, member, refresh) {
       t("node", { id: member.id }),
       h("span", { class: "mono" }, long(member.address)),
       member.voter ? t("voter") : t("learner"),
-      known ? number(member.match) : "",
-      known ? number(Math.max(0, group.last - member.match)) : "",
+      known ? number(member.match) : "–",
+      known ? number(Math.max(0, group.last - member.match)) : "–",
       canBecomeLeader(view, member) && transferButton(group.name, member.id, refresh),
     ],
   };
@@ -119,31 +121,46 @@ const versionCard = (version) =>
   card(t(version.pinned > 0 ? "group.versionPinned" : "group.version", version), version.active);
 
 /**
- * The nodes that hold a shard which none of them reports; null if there is no such shard.
+ * This node's replica, or the error that says why it has none.
+ * @param {string} name
+ * @returns {Promise<{local?: any, absence?: Rejection}>}
+ */
+async function findReplica(name) {
+  try {
+    return { local: await cluster.replica(name) };
+  } catch (failure) {
+    // Without a quorum in the directory, other nodes may still report the group.
+    if (failure instanceof Rejection && failure.status !== 403) return { absence: failure };
+    throw failure;
+  }
+}
+
+/**
+ * The nodes that hold a group which none of them reports. Null if this node cannot list them.
  * @param {string} name
  */
 async function findElsewhere(name) {
-  const [{ groups }, nodes] = await Promise.all([placement.show(), cluster.nodes()]);
-  const shard = groups.find((/** @type {any} */ group) => group.name === name);
-  if (!shard?.app) return null;
-  const holders = nodes
-    .map((/** @type {any} */ node) => ({ id: Number(node.extendInfo.nodeId), at: node.address }))
-    .filter((/** @type {{id: number}} */ { id }) => shard.voters.includes(id));
-  return { holders, leader: shard.leader };
+  const [overview, nodes] = await Promise.all([
+    loadOverview({ of: name.split(":")[0], contains: name, limit: 1 }),
+    cluster.nodes(),
+  ]);
+  const [group] = overview?.groups ?? [];
+  if (group?.name !== name) return null;
+  return { holders: nodes.filter(({ id }) => group.voters.includes(id)), leader: group.leader };
 }
 
 /**
  * @param {string} name
- * @param {{holders: {id: number, at: string}[], leader: number | null}} shard
+ * @param {{holders: {id: number, address: string}[], leader: number | null}} group
  */
 const holdersTable = (name, { holders, leader }) => [
-  notice(t("shards.elsewhere")),
+  notice(t("group.elsewhere")),
   table(
     t("members"),
-    [t("node.head"), t("kind")],
-    holders.map(({ id, at }) => ({
+    [t("node.head"), t("role")],
+    holders.map(({ id, address }) => ({
       cells: [
-        h("a", { href: `//${at}/console/${linkTo("group", [name])}` }, t("node", { id })),
+        h("a", { href: `//${address}/console/${linkTo("group", [name])}` }, t("node", { id })),
         id === leader ? tag("good", t("leader")) : t("voter"),
       ],
     })),
@@ -158,33 +175,45 @@ const holdersTable = (name, { holders, leader }) => [
  */
 export function groupPage([name], { refresh }) {
   const calls = callsOf(name);
+  const crumbs = h("p", { class: "crumbs" }, h("a", { href: linkTo("groups") }, t("groups")));
+  /** @type {number | undefined} */
+  let self;
   return {
     title: name,
-    frame: () => [
-      h("p", { class: "crumbs" }, h("a", { href: linkTo("groups") }, t("groups"))),
-      h("h1", {}, name),
-      calls.element,
-    ],
+    frame: () => [crumbs, h("h1", {}, name), calls.element],
     concerns: (finding) => (finding.groups ?? [finding.group]).includes(name),
+    isSecondary: ({ group, groups = [] }) => group !== name || groups.length > 1,
     load: async () => {
-      const [data, activity] = await Promise.all([
-        cluster.groups(name),
+      self ??= Number((await cluster.node()).id);
+      const [{ local, absence }, activity] = await Promise.all([
+        findReplica(name),
         cluster.activity(AbortSignal.timeout(ACTIVITY_TIMEOUT_MS), name).catch(() => null),
       ]);
+      if (absence?.code === "unknown_group") {
+        calls.hide();
+        return null;
+      }
       // Not awaited, because a processor that hangs must not hide the rest.
       calls.refresh();
-      const stored = [...data.groups, ...(data.unregistered ?? [])];
-      const local = stored.find((/** @type {any} */ group) => group.name === name);
       if (local?.role === "unregistered") return { isUnregistered: true };
-      const view = viewOf(data.node, local, activity);
-      if (!view) return data.placement ? findElsewhere(name) : null;
+      const view = viewOf(self, local, activity);
+      if (!view) {
+        const elsewhere = absence?.code === "no_replica" && (await findElsewhere(name));
+        if (elsewhere) return elsewhere;
+        throw absence;
+      }
+      const { kind } = view.group;
+      if (kind && crumbs.childElementCount === 1) {
+        knownKinds.add(kind);
+        crumbs.append(" / ", h("a", { href: linkTo("kind", [kind]) }, kind));
+      }
       record([view.group]);
       // Each node has its own program, and counts its own exceptions.
       const { version, processor_exceptions: exceptions } = local ?? view.group;
       return { view, version, exceptions };
     },
     show: (data) => {
-      if (data === null) return notice(t("group.none"));
+      if (data === null) return notice(t("group.none", { name }));
       if (data.holders) return holdersTable(name, data);
       if (data.isUnregistered) return notice(t("group.unregistered"));
       const { view, version, exceptions } = data;
@@ -192,6 +221,23 @@ export function groupPage([name], { refresh }) {
       const graphs = graphsOf(name);
       return [
         sourceNote(view),
+        table(
+          t("members"),
+          [
+            t("state"),
+            t("node.head"),
+            t("address"),
+            t("role"),
+            `#${t("member.has")}`,
+            `#${t("member.behind")}`,
+            t("actions"),
+          ],
+          group.members.map((/** @type {any} */ member) => memberRow(view, member, refresh)),
+          t("groups.none"),
+        ),
+        h("h2", {}, t("leaderChanges")),
+        changesTable(view),
+        h("h2", {}, t("start.activity")),
         graphCards([graphs?.writes, graphs?.latency, graphs?.lag]),
         h(
           "div",
@@ -204,22 +250,6 @@ export function groupPage([name], { refresh }) {
           versionCard(version),
           card(t("group.exceptions"), number(exceptions), exceptions > 0),
         ),
-        table(
-          t("members"),
-          [
-            t("state"),
-            t("node.head"),
-            t("address"),
-            t("kind"),
-            `#${t("member.has")}`,
-            `#${t("member.behind")}`,
-            t("actions"),
-          ],
-          group.members.map((/** @type {any} */ member) => memberRow(view, member, refresh)),
-          t("groups.none"),
-        ),
-        h("h2", {}, t("leaderChanges")),
-        changesTable(view),
       ];
     },
   };

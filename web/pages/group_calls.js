@@ -6,7 +6,7 @@ import { button, h, wordsOf } from "../page.js";
 /**
  * Stays hidden for any other group. It is created once, so typed text survives a refresh.
  * @param {string} name
- * @returns {{element: HTMLElement, refresh: () => Promise<void>}}
+ * @returns {{element: HTMLElement, refresh: () => Promise<void>, hide: () => void}}
  */
 export function callsOf(name) {
   const help = h("p", { class: "dim" });
@@ -69,5 +69,8 @@ export function callsOf(name) {
     ),
     answer,
   );
-  return { element, refresh };
+  const hide = () => {
+    element.hidden = true;
+  };
+  return { element, refresh, hide };
 }

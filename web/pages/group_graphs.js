@@ -13,8 +13,9 @@ const groups = new Map();
  * @param {any} group
  */
 export function lagOf(group) {
+  // A new leader reports 0 for a member that has not responded to it.
   const behind = group.members.map((/** @type {any} */ member) =>
-    member.match === null ? 0 : group.last - member.match,
+    member.match ? group.last - member.match : 0,
   );
   return Math.max(0, group.commit - group.applied, ...(group.role === "leader" ? behind : []));
 }

@@ -1,9 +1,11 @@
-// Raft groups as this node sees them: leaders, terms and activity.
+// The cluster's groups in total and by kind, and this node's replicas: leaders, terms and activity.
 import { linkTo } from "../address.js";
 import { cluster } from "../api.js";
 import { t } from "../language.js";
-import { card, h, long, number, table, tag } from "../page.js";
+import { loadOverview } from "../overview.js";
+import { card, h, number, table, tag } from "../page.js";
 import { graphsOf, record } from "./group_graphs.js";
+import { countCards, groupLink, kindsSection } from "./group_lists.js";
 
 /** @type {Record<string, string>} */
 const ROLES = { leader: "good", follower: "plain", candidate: "warn", pre_candidate: "warn" };
@@ -27,26 +29,19 @@ const shownOf = ({ name, available, leader, term, role, members }) => ({
   members: members.map((/** @type {any} */ { id, voter }) => ({ id, voter })),
 });
 
-/** @param {any[]} kinds */
-const kindsTable = (kinds) =>
-  kinds.length > 0 && [
-    h("h2", {}, t("kinds")),
-    h("p", {}, `${t("kinds.summed")} `, h("a", { href: linkTo("shards") }, t("kinds.find"))),
-    table(
-      t("kinds"),
-      [
-        t("kinds.name"),
-        `#${t("kinds.replicas")}`,
-        `#${t("kinds.led")}`,
-        `#${t("kinds.leaderless")}`,
-        `#${t("kinds.withProblem")}`,
-      ],
-      kinds.map(({ name, replicas, led, leaderless, with_problem }) => ({
-        cells: [long(name), ...[replicas, led, leaderless, with_problem].map((n) => number(n))],
-      })),
-      "",
-    ),
-  ];
+/**
+ * @param {import("../overview.js").Overview} overview
+ * @param {number} self
+ */
+const totals = ({ total, kinds, nodes }, self) => [
+  h(
+    "div",
+    { class: "cards" },
+    countCards(total),
+    card(t("groups.led"), number(nodes.find(({ id }) => id === self)?.leaders ?? 0)),
+  ),
+  kindsSection(kinds),
+];
 
 /** @returns {import("../page.js").Page} */
 export function groupsPage() {
@@ -54,7 +49,7 @@ export function groupsPage() {
   const row = (group) => ({
     cells: [
       leaderOf(group),
-      h("a", { href: linkTo("group", [group.name]), "data-focus": group.name }, long(group.name)),
+      groupLink(group.name),
       graphsOf(group.name)?.writes.element,
       graphsOf(group.name)?.latency.element,
       graphsOf(group.name)?.lag.element,
@@ -69,45 +64,39 @@ export function groupsPage() {
     title: t("groups"),
     frame: () => [h("h1", {}, t("groups"))],
     concerns: (finding) => finding.group !== null,
+    isSecondary: () => true,
     load: async () => {
-      const data = await cluster.groups();
-      record(data.groups);
-      return {
-        node: data.node,
-        isPlaced: "placement" in data,
-        groups: data.groups.map(shownOf),
-        kinds: data.kinds ?? [],
-      };
+      const [{ node, groups }, overview] = await Promise.all([
+        cluster.groups(),
+        loadOverview({ limit: 0 }),
+      ]);
+      record(groups);
+      return { node, overview, groups: groups.map(shownOf) };
     },
-    show: ({ node, isPlaced, groups, kinds }) => {
-      const led = groups.filter((/** @type {any} */ g) => g.role === "leader").length;
-      return [
-        h(
-          "div",
-          { class: "cards" },
-          card(t("groups.count"), number(groups.length)),
-          card(t("groups.led"), number(led)),
-          card(t("thisNode"), node),
-        ),
-        isPlaced &&
-          h("p", {}, `${t("shards.local")} `, h("a", { href: linkTo("shards") }, t("shards.all"))),
-        table(
-          t("groups"),
-          [
-            t("group.leader"),
-            t("group.name"),
-            t("graph.writes"),
-            t("graph.latency"),
-            t("graph.lag"),
-            `#${t("group.term")}`,
-            t("group.role"),
-            t("members"),
-          ],
-          groups.map(row),
-          t("groups.none"),
-        ),
-        kindsTable(kinds),
-      ];
-    },
+    show: ({ node, overview, groups }) => [
+      overview && totals(overview, node),
+      h("h2", {}, t("groups.local", { id: node })),
+      h(
+        "p",
+        { class: "dim" },
+        overview?.kinds.length > 0 && `${t("kinds.summed")} `,
+        h("a", { href: linkTo("map") }, t("map.all")),
+      ),
+      table(
+        t("groups"),
+        [
+          t("group.leader"),
+          t("group.name"),
+          t("graph.writes"),
+          t("graph.latency"),
+          t("graph.lag"),
+          `#${t("group.term")}`,
+          t("group.role"),
+          t("members"),
+        ],
+        groups.map(row),
+        t("groups.none"),
+      ),
+    ],
   };
 }

@@ -1,8 +1,11 @@
-// The nodes of the cluster, and this node's metrics.
+// The nodes of the cluster with their replicas, disks and uptime, and this node's metrics.
+import { loadActivity } from "../activity.js";
 import { cluster } from "../api.js";
 import { graphCards } from "../graph.js";
 import { t } from "../language.js";
-import { bytes, card, date, h, long, number, place, table } from "../page.js";
+import { loadOverview } from "../overview.js";
+import { ago, bytes, card, date, h, long, number, place, table } from "../page.js";
+import { changesOf } from "./changes.js";
 import { healthTag, nodeState } from "./findings.js";
 import { metricValue, writeGraphs } from "./metrics.js";
 
@@ -16,22 +19,36 @@ const METRICS = [
 ];
 
 /**
- * @param {{id: number, address: string, peer: string, seen: string}} node
+ * Empty if the node has not reported its disk.
+ * @param {{disk_free_bytes: number | null, disk_bytes: number | null}} [disk]
+ */
+const freeSpace = (disk) =>
+  disk?.disk_bytes
+    ? t("metric.of", { free: bytes(disk.disk_free_bytes ?? 0), all: bytes(disk.disk_bytes) })
+    : "";
+
+/**
+ * @param {{id: number, address: string, peer: string, lostAt?: number, replicas?: string, leaders?:
+ * string, disk: string, uptime?: string}} node
  * @param {number} own the ID of this node
  */
-function nodeRow({ id, address, peer, seen }, own) {
-  const { state, version, commit, zone } = nodeState(Number(id)) ?? {};
+function nodeRow({ id, address, peer, lostAt, replicas, leaders, disk, uptime }, own) {
+  const { state, version, commit, zone } = nodeState(id) ?? {};
   return {
     class: state === "down" && "bad",
     cells: [
       healthTag(state),
       h("span", place(`node ${id}`), t(id === own ? "node.this" : "node", { id })),
-      long(zone || "–"),
-      version,
-      commit && h("span", { class: "mono" }, commit),
-      h("a", { href: `//${address}/console/#/nodes`, class: "mono" }, long(address)),
-      h("span", { class: "mono" }, long(peer)),
-      seen,
+      zone ? long(zone) : "–",
+      replicas,
+      leaders,
+      disk && h("span", { class: "unbroken" }, disk),
+      state === "down" && lostAt ? t("node.lastSeen", { time: date(lostAt) }) : uptime,
+      [version, commit && h("div", { class: "mono dim unbroken" }, commit)],
+      [
+        h("a", { href: `//${address}/console/#/nodes`, class: "mono" }, long(address)),
+        h("div", { class: "mono dim" }, long(peer)),
+      ],
     ],
   };
 }
@@ -44,31 +61,37 @@ export function nodesPage() {
     title: t("nodes"),
     frame: () => [h("h1", {}, t("nodes"))],
     concerns: (finding) => finding.node !== null,
+    isSecondary: ({ kind }) => kind === "node_down",
     load: async () => {
-      const [nodes, own, room, metrics] = await Promise.all([
+      const [nodes, own, room, metrics, overview, activity] = await Promise.all([
         cluster.nodes(),
         cluster.node(),
         cluster.room(),
         cluster.metrics(),
+        loadOverview({ limit: 0 }),
+        loadActivity(),
       ]);
       graphs = writeGraphs(metrics);
+      const losses = activity ? changesOf(activity).filter((c) => c.kind === "disconnect") : [];
       return {
         own: own.id,
         version: own.version,
-        nodes: nodes.map((/** @type {any} */ { state, address, extendInfo }) => ({
-          address,
-          id: extendInfo.nodeId,
-          peer: extendInfo.raftAddress,
-          seen: state === "UP" ? "" : date(extendInfo.lastRefreshTime),
-        })),
+        nodes: nodes.map(({ id, address, peer }) => {
+          const share = overview?.nodes.find((node) => node.id === id);
+          const uptime = activity?.nodes.find((node) => node.id === id)?.uptime_ms;
+          return {
+            id,
+            address,
+            peer,
+            lostAt: losses.find(({ value }) => value === String(id))?.time_ms,
+            replicas: share && number(share.replicas),
+            leaders: share && number(share.leaders),
+            disk: freeSpace(share),
+            uptime: uptime && ago(0, uptime),
+          };
+        }),
         memory: bytes(room.memory_bytes),
-        disk:
-          room.disk_free_bytes === null
-            ? ""
-            : t("metric.of", {
-                free: bytes(room.disk_free_bytes),
-                all: bytes(room.disk_bytes ?? 0),
-              }),
+        disk: freeSpace(room),
         values: METRICS.map(([name]) => metricValue(metrics, name)),
       };
     },
@@ -79,11 +102,12 @@ export function nodesPage() {
           t("state"),
           t("node.head"),
           t("node.zone"),
+          `#${t("node.replicas")}`,
+          `#${t("node.leaders")}`,
+          t("node.disk"),
+          t("node.uptime"),
           t("version"),
-          t("node.commit"),
-          t("node.http"),
-          t("node.peer"),
-          t("node.lastSeen"),
+          t("node.addresses"),
         ],
         data.nodes.map((/** @type {any} */ node) => nodeRow(node, data.own)),
         "",

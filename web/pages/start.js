@@ -1,29 +1,40 @@
 // The overview. Administrators see whether the cluster is healthy, what it is doing and what has
 // changed; other users see their permissions.
-import { activityGraphs, loadActivity, missingNodesNote, WHOLE_CLUSTER } from "../activity.js";
+import {
+  activityGraphs,
+  loadActivity,
+  missingNodesNote,
+  WHOLE_CLUSTER,
+  writeGraphsOfCluster,
+} from "../activity.js";
 import { linkTo } from "../address.js";
 import { accounts, cluster, services } from "../api.js";
 import { graphCards } from "../graph.js";
 import { health } from "../health.js";
 import { t } from "../language.js";
 import { modules } from "../modules.js";
-import { card, command, h, long, notice, number, table, tag } from "../page.js";
+import { loadOverview } from "../overview.js";
+import { card, command, h, long, notice, number, replace, table, tag } from "../page.js";
 import { session } from "../session.js";
 import { actionText } from "./accounts.js";
 import { appLink, stateTag } from "./apps.js";
-import { changesList, changesOf } from "./changes.js";
+import { changesList, recentChanges } from "./changes.js";
 import { healthTag } from "./findings.js";
 import { curlPost, firstApp, firstConfiguration, firstService, tokenHint } from "./first_steps.js";
+import { countCards, groupsTable, kindsSection } from "./group_lists.js";
 import { listApps } from "./resharding.js";
 import { servicesTable } from "./services.js";
 
 const UNHEALTHY_SHOWN = 10;
+/** The groups that are on every node come first, and some of them are built in. */
+const GROUPS_READ = 20;
+const BUILT_IN_GROUP = /^(kv|strings|nacos_.*|naming_.*)$/;
 
 /** @param {import("../health.js").Member} node */
 const nodeChip = ({ id, state, version }) =>
   h(
     "a",
-    { class: "node", href: linkTo("nodes"), "data-state": state, "data-focus": `node ${id}` },
+    { class: "node", href: linkTo("map"), "data-state": state, "data-focus": `node ${id}` },
     t("node", { id }),
     state === "up" ? h("span", { class: "dim" }, version ?? t("unknown")) : healthTag(state),
   );
@@ -57,6 +68,18 @@ function healthSummary() {
     h("div", { class: "placed" }, zones.map(zoneOf)),
   );
 }
+
+/**
+ * While a node is down, the verdict is critical whether or not the groups still miss that node.
+ * @param {import("../overview.js").Overview} overview
+ */
+const groupsSummary = ({ total, nodes, current }) => [
+  h("div", { class: "cards" }, countCards(total)),
+  current &&
+    nodes.some(({ state }) => state === "down") &&
+    total.missing_replica + total.leaderless === 0 &&
+    h("p", { class: "notice good" }, t("start.whole")),
+];
 
 /** @param {any[]} all */
 const appsTable = (all) =>
@@ -146,9 +169,12 @@ const servicesSection = (namespace, nacos) => [
  * @param {string} namespace
  * @param {any} data
  */
-const administratorsView = (namespace, { all, changes, nacos }) => [
+const administratorsView = (namespace, { all, kinds, own, hasCalls, changes, nacos }) => [
   h("h2", {}, t("start.activity")),
-  graphCards(Object.values(activityGraphs(WHOLE_CLUSTER))),
+  graphCards([
+    ...writeGraphsOfCluster,
+    ...(hasCalls || all.length > 0 ? Object.values(activityGraphs(WHOLE_CLUSTER)) : []),
+  ]),
   !changes && notice(t("start.noActivity")),
   missingNodesNote(),
   h(
@@ -157,8 +183,12 @@ const administratorsView = (namespace, { all, changes, nacos }) => [
     h(
       "section",
       {},
-      h("h2", {}, t(all.length > 0 ? "start.apps" : "start.firstApp")),
-      appsTable(all),
+      kindsSection(kinds),
+      own.length > 0 && [h("h2", {}, t("start.processors")), groupsTable(own, "")],
+      (all.length > 0 || kinds.length + own.length === 0) && [
+        h("h2", {}, t(all.length > 0 ? "start.apps" : "start.firstApp")),
+        appsTable(all),
+      ],
       nacos?.total > 0 && servicesSection(namespace, nacos),
     ),
     changes && h("section", {}, h("h2", {}, t("changes")), changesList(changes)),
@@ -192,9 +222,27 @@ export function startPage(_, { namespace }) {
   const loadServices = () =>
     modules.hasNacos ? services.list({ namespace, unhealthy: true, size: UNHEALTHY_SHOWN }) : null;
 
+  // The counts are above the findings, and must not stay there if the node stops responding.
+  const counts = h("div");
+  const loadGroups = async () => {
+    const overview = await loadOverview({ limit: GROUPS_READ }).catch(() => null);
+    replace(counts, overview && groupsSummary(overview));
+    return overview;
+  };
+
   const loadCluster = async () => {
-    const [all, activity, nacos] = await Promise.all([listApps(), loadActivity(), loadServices()]);
+    const [all, overview, activity, nacos] = await Promise.all([
+      listApps(),
+      loadGroups(),
+      loadActivity(),
+      loadServices(),
+    ]);
     return {
+      kinds: overview?.kinds ?? [],
+      own: (overview?.groups ?? []).filter(
+        ({ name, kind, app }) => !kind && !app && !BUILT_IN_GROUP.test(name),
+      ),
+      hasCalls: activity?.nodes.some(({ total }) => total.calls.some(Boolean)),
       // Only what is shown, so that the page is rendered again only rarely.
       all: all.map((app) => ({
         name: app.name,
@@ -208,7 +256,7 @@ export function startPage(_, { namespace }) {
         workers: app.workers?.map((/** @type {any} */ { version }) => ({ version })),
         waiting_actors: Math.sign(app.waiting_actors ?? 0),
       })),
-      changes: activity && changesOf(activity),
+      changes: activity && recentChanges(activity),
       missing: activity?.missing,
       nacos,
     };
@@ -227,7 +275,7 @@ export function startPage(_, { namespace }) {
   return {
     title: t("start"),
     frame: () => [h("h1", {}, t("start"))],
-    summary: () => isAdministrator && healthSummary(),
+    summary: () => isAdministrator && [healthSummary(), counts],
     concerns: () => true,
     load: isAdministrator ? loadCluster : loadUser,
     show: (data) => (isAdministrator ? administratorsView : usersView)(namespace, data),

@@ -1,0 +1,136 @@
+// One kind: its groups by page, the largest and busiest ones, and buttons to create and remove one.
+import { linkTo } from "../address.js";
+import { kinds } from "../api.js";
+import { ask, confirm, field } from "../dialog.js";
+import { t } from "../language.js";
+import { loadOverview } from "../overview.js";
+import { button, bytes, card, h, notice, pager, table } from "../page.js";
+import { filtersOf } from "./filters.js";
+import { conditions, countCards, groupLink, groupsTable, rate } from "./group_lists.js";
+
+/** @typedef {import("../overview.js").GroupRow} GroupRow */
+
+const PAGE_SIZE = 25;
+
+/** @param {string} kind */
+async function create(kind) {
+  const name = await ask({
+    title: t("kind.createTitle", { kind }),
+    action: t("create"),
+    body: [
+      h("p", {}, field(t("key"), "key", { required: true, pattern: "[\\w.\\-]{1,128}" })),
+      h("p", { class: "dim" }, t("kind.keyHint", { kind })),
+    ],
+    act: async (form) => {
+      const wanted = `${kind}:${form.get("key")}`;
+      await kinds.create(wanted);
+      return wanted;
+    },
+  });
+  if (typeof name === "string") location.hash = linkTo("group", [name]);
+}
+
+/**
+ * Uses the exact name, so that a dialog that stays open cannot remove a later group of that name.
+ * @param {string} name
+ */
+async function remove(name) {
+  const exactName = await kinds.exactName(name);
+  const title = t("kind.removeTitle", { name });
+  await confirm(title, t("kind.removeWhy"), t("remove"), () => kinds.remove(exactName), true);
+}
+
+/**
+ * @param {string} title
+ * @param {string} measure
+ * @param {GroupRow[]} groups
+ * @param {(group: GroupRow) => string} valueOf
+ * @param {string} empty
+ */
+const ranking = (title, measure, groups, valueOf, empty) =>
+  table(
+    title,
+    [title, `#${measure}`],
+    groups.map((group) => ({ cells: [groupLink(group.name), valueOf(group)] })),
+    empty,
+  );
+
+/** @param {import("../overview.js").Overview} overview */
+const rankings = ({ busiest, largest }) => [
+  ranking(
+    t("kind.busiest"),
+    t("graph.writes"),
+    busiest,
+    (group) => rate(group.writes_per_second),
+    t("kind.noWrites"),
+  ),
+  ranking(t("kind.largest"), t("size"), largest, (group) => bytes(group.bytes), t("kind.noData")),
+];
+
+/**
+ * @param {string[]} parts
+ * @param {import("../page.js").Context} context
+ * @returns {import("../page.js").Page}
+ */
+export function kindPage([kind = ""], context) {
+  const filters = filtersOf(context);
+  /** @param {string} name */
+  const removeButton = (name) =>
+    button(t("remove"), () => remove(name).then(context.refresh), { key: `remove ${name}` });
+
+  /** @param {import("../overview.js").Overview | null} overview */
+  const show = (overview) => {
+    if (!overview) return notice(t("groups.olderRelease"));
+    const counts = overview.kinds.find(({ name }) => name === kind);
+    if (!counts) return notice(t("kind.none", { kind }));
+    const empty = t(counts.groups === 0 ? "kind.empty" : "groups.notFound");
+    return [
+      !overview.current && notice(t("placement.stale"), true),
+      h(
+        "div",
+        { class: "cards" },
+        countCards(counts, (only) => linkTo("kind", [kind], { only })),
+        card(t("kind.size"), bytes(counts.bytes)),
+        card(t("kind.writes"), rate(counts.writes_per_second)),
+      ),
+      h(
+        "div",
+        { class: "kind" },
+        h(
+          "section",
+          {},
+          groupsTable(overview.groups, empty, removeButton),
+          pager(filters.page, PAGE_SIZE, overview.matching, filters.go),
+        ),
+        h("aside", {}, rankings(overview)),
+      ),
+    ];
+  };
+
+  return {
+    title: kind,
+    frame: () => [
+      h("p", { class: "crumbs" }, h("a", { href: linkTo("groups") }, t("groups"))),
+      h("h1", {}, kind),
+      h(
+        "div",
+        { class: "bar" },
+        filters.text(t("groups.name"), "name"),
+        filters.choice(t("groups.only"), "only", conditions()),
+        button(t("kind.create"), () => create(kind), { quiet: false }),
+        h("a", { class: "button quiet", href: linkTo("map", [], { of: kind }) }, t("map.show")),
+      ),
+    ],
+    concerns: ({ app, group }) => app === kind || Boolean(group?.startsWith(`${kind}:`)),
+    isSecondary: () => true,
+    load: () =>
+      loadOverview({
+        of: kind,
+        contains: filters.value("name"),
+        only: filters.value("only"),
+        offset: (filters.page - 1) * PAGE_SIZE,
+        limit: PAGE_SIZE,
+      }),
+    show,
+  };
+}

@@ -1,0 +1,192 @@
+// Draws the nodes of the map by zone, each with its replicas: by name, or as squares if they are
+// too many to read.
+import { linkTo } from "../address.js";
+import { t } from "../language.js";
+import { bytes, h, number, tag } from "../page.js";
+import { healthTag } from "./findings.js";
+
+/** @typedef {import("../overview.js").NodeShare} NodeShare */
+/** @typedef {import("../overview.js").GroupRow} GroupRow */
+/** @typedef {{leaders: number, replicas: number}} Gain what a node has taken over in a failover */
+/** @typedef {keyof typeof ROLES} Role */
+
+const ROLES = /** @type {const} */ ({
+  leads: "replica.leads",
+  follows: "replica.follows",
+  arrives: "replica.arrives",
+  rebuilt: "replica.rebuilt",
+  leaves: "replica.leaves",
+  fails: "replica.fails",
+});
+const SQUARES_MAX = 320;
+
+/**
+ * Undefined if the node has no replica of the group.
+ * @param {GroupRow} group
+ * @param {number} id
+ * @returns {Role | undefined}
+ */
+function roleIn(group, id) {
+  if (group.out_of_service?.includes(id)) return "fails";
+  if (group.leaving?.includes(id)) return "leaves";
+  if (group.arriving?.includes(id)) return "arrives";
+  if (group.leader === id) return "leads";
+  return group.voters.includes(id) || group.learners?.includes(id) ? "follows" : undefined;
+}
+
+/**
+ * The role of each square. Rounds up, so that a single move is visible among thousands of replicas.
+ * @param {NodeShare} node
+ * @param {number} rebuilt
+ * @param {number} scale replicas per square
+ * @returns {Role[]}
+ */
+function squaresOf({ state, replicas, leaders, arriving, leaving }, rebuilt, scale) {
+  /**
+   * @param {Role} role
+   * @param {number} count
+   */
+  const run = (role, count) => Array(Math.ceil(Math.max(0, count) / scale)).fill(role);
+  if (state === "down") return [...run("fails", replicas), ...run("arrives", arriving)];
+  const followers = replicas - leaders - leaving;
+  return [
+    ...run("leads", leaders),
+    ...run("follows", followers - rebuilt),
+    ...run("rebuilt", Math.min(rebuilt, followers)),
+    ...run("leaves", leaving),
+    ...run("arrives", arriving),
+  ];
+}
+
+/**
+ * @param {NodeShare} node
+ * @param {Gain} gain
+ * @param {HTMLElement} replicas
+ */
+function nodeCard(node, gain, replicas) {
+  const { id, state, weight } = node;
+  /**
+   * @param {string} label
+   * @param {number} count
+   * @param {import("../page.js").Child} change
+   */
+  const figure = (label, count, change) =>
+    h("div", {}, h("b", {}, number(count)), change, h("div", { class: "dim" }, label));
+  /**
+   * @param {string} look
+   * @param {number} count
+   */
+  const plus = (look, count) => count > 0 && h("span", { class: look }, ` +${number(count)}`);
+  return h(
+    "div",
+    { class: "card holder", "data-node": id, "data-state": state },
+    h(
+      "h3",
+      {},
+      t("node", { id }),
+      healthTag(state),
+      node.joining && tag("warn", t("placement.joining")),
+      node.lost && tag("warn", t("placement.lost")),
+      node.draining && tag("warn", t("placement.draining")),
+    ),
+    h(
+      "div",
+      { class: "figures" },
+      figure(t("map.leaders"), node.leaders, plus("gained", gain.leaders)),
+      figure(t("map.replicas"), node.replicas, plus("added", gain.replicas)),
+    ),
+    replicas,
+    h("p", { class: "dim" }, bytes(node.bytes), weight > 1 && t("map.weight", { weight })),
+  );
+}
+
+/** Remembers its last picture, so that it can highlight the replicas whose role has changed. */
+export class NodeMap {
+  /** @type {Map<string, Role>} by node, and the name of a group or the number of a square */
+  #before = new Map();
+  /** @type {Map<string, Role>} */
+  #now = new Map();
+
+  /**
+   * @param {NodeShare[]} nodes
+   * @param {GroupRow[] | null} named null to draw all replicas as squares
+   * @param {(node: NodeShare) => Gain} gainOf
+   */
+  draw(nodes, named, gainOf) {
+    [this.#before, this.#now] = [this.#now, new Map()];
+    const most = Math.max(1, ...nodes.map((node) => node.replicas + node.arriving));
+    const scale = [1, 2, 5, 10, 20, 50, 100].find((each) => most <= each * SQUARES_MAX) ?? 200;
+    /** @param {NodeShare} node */
+    const cardOf = (node) => {
+      const gain = gainOf(node);
+      const replicas = named
+        ? this.#names(node.id, named)
+        : this.#squares(node.id, squaresOf(node, gain.replicas, scale));
+      return nodeCard(node, gain, replicas);
+    };
+    const zones = [...new Set(nodes.map((node) => node.zone))].sort();
+    /** @param {string} zone */
+    const zoneOf = (zone) => {
+      const own = nodes.filter((node) => node.zone === zone);
+      return h(
+        "section",
+        { class: "zone", style: `--nodes: ${own.length}` },
+        zones.some(Boolean) && h("h2", {}, zone ? t("zone", { zone }) : t("zone.none")),
+        h("div", {}, own.map(cardOf)),
+      );
+    };
+    return [
+      h("div", { class: "zones" }, zones.map(zoneOf)),
+      h(
+        "p",
+        { class: "legend dim" },
+        Object.entries(ROLES).map(([role, text]) =>
+          h("span", {}, h("i", { class: `square ${role}` }), t(text)),
+        ),
+        !named && scale > 1 && h("span", {}, t("map.scale", { count: scale })),
+      ),
+    ];
+  }
+
+  /**
+   * @param {string} key
+   * @param {Role} role
+   */
+  #classOf(key, role) {
+    this.#now.set(key, role);
+    return this.#before.size > 0 && this.#before.get(key) !== role ? `${role} changed` : role;
+  }
+
+  /**
+   * @param {number} id
+   * @param {GroupRow[]} groups
+   */
+  #names(id, groups) {
+    /** @param {GroupRow} group */
+    const chip = (group) => {
+      const role = roleIn(group, id);
+      if (!role) return null;
+      const key = `${id} ${group.name}`;
+      const properties = {
+        class: `replica ${this.#classOf(key, role)}`,
+        href: linkTo("group", [group.name]),
+        title: t(ROLES[role]),
+        "aria-label": `${group.name}, ${t(ROLES[role])}`,
+        "data-focus": key,
+      };
+      return h("a", properties, group.name);
+    };
+    return h("div", { class: "chips" }, groups.map(chip));
+  }
+
+  /**
+   * @param {number} id
+   * @param {Role[]} roles
+   */
+  #squares(id, roles) {
+    const squares = roles.map((role, at) =>
+      h("i", { class: `square ${this.#classOf(`${id} #${at}`, role)}` }),
+    );
+    return h("div", { class: "squares", "aria-hidden": "true" }, squares);
+  }
+}
