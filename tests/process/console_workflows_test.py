@@ -30,7 +30,7 @@ class WorkflowsCase(actors.ActorsCase):
         self.browser.wait_text(PHASE, label(f"run.{phase}"))
 
     def wait_column(self, number, wanted):
-        selector = f"main > section:last-child td:nth-child({number})"
+        selector = f"[aria-label=Content] td:nth-child({number})"
         wait_until(lambda: self.browser.text(selector).split() == wanted, f"{wanted} in {selector}")
 
     def buttons(self):
