@@ -11,10 +11,11 @@ namespace troupe::apps {
 namespace {
 
 /// The JSON result of every write has one of these members, except for an actor's own result.
-constexpr std::array result_members{
-    "accepted", "accessToken", "committed", "copy",    "count", "deleted",   "differing", "in_use",
-    "kept",     "level",       "possible",  "removed", "state", "succeeded", "taken",     "time_ms",
-    "token",    "user",        "username",  "version", "view",  "withdrawn"};
+constexpr std::array result_members{"accepted", "accessToken", "committed", "copy",   "count",
+                                    "created",  "deleted",     "differing", "in_use", "kept",
+                                    "level",    "possible",    "removed",   "state",  "succeeded",
+                                    "taken",    "time_ms",     "token",     "user",   "username",
+                                    "version",  "view",        "withdrawn"};
 
 /// A Nacos route's 503 makes troupectl repeat a write, and a gateway in Java uses the same formats
 /// for its own. So it also needs one of a node's reasons.

@@ -94,6 +94,20 @@ std::optional<std::vector<node_id>> leaderless_voters(const cluster_picture& clu
   return voters;
 }
 
+/// Whether the voters that run with their logs are enough to elect a leader. After the loss of a
+/// node, thousands of groups do that in turn, and none of them needs a rescue.
+bool can_elect(const cluster_picture& cluster, const std::string& group,
+               const std::vector<node_id>& voters) {
+  const auto* placed = lookup(cluster.placement().groups, group);
+  const std::size_t able = std::ranges::count_if(voters, [&](node_id id) {
+    const auto* node = cluster.find(id);
+    if (node == nullptr) return cluster.state_of(id) == node_state::up;
+    const auto* replica = lookup(node->replicas, group);
+    return replica != nullptr && replica->is_available && !replica->last.is_none();
+  });
+  return 2 * able > voters.size() && (placed == nullptr || !placed->is_moving);
+}
+
 void check_leaders(const cluster_picture& cluster, findings& out) {
   std::vector<std::string> groups;
   node_set absent;
@@ -103,6 +117,7 @@ void check_leaders(const cluster_picture& cluster, findings& out) {
     const auto voters = leaderless_voters(cluster, name);
     if (!voters) continue;
     groups.push_back(name);
+    if (can_elect(cluster, name, *voters)) continue;
     for (const auto id : *voters) {
       const auto* node = cluster.find(id);
       if (cluster.state_of(id) != node_state::up) absent.insert(id);
@@ -123,7 +138,8 @@ void check_leaders(const cluster_picture& cluster, findings& out) {
     fix.say("their replicas do not run on " + node_names(not_started) +
             "; the log there says why: journalctl -u troupe");
   } else {
-    fix.offer("check that their voters reach each other", {action::fix_network})
+    fix.offer("if no election ends this, check that their voters reach each other",
+              {action::fix_network})
         .ctl(": ", {"placement", "show"});
   }
   out.push_back(about(cluster.placement(), groups, kind_named("no_leader"),

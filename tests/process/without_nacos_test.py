@@ -68,7 +68,8 @@ class WithoutNacosTest(unittest.TestCase):
             self.sign_in(browser, "nacos")
             browser.wait_text("main .verdict", "1 of 1")
             self.assertEqual(browser.text("header nav a").split("\n"),
-                             ["Overview", "Actors", "Groups", "Nodes", "Keys", "Users", "Orders"])
+                             ["Overview", "Map", "Groups", "Nodes", "Actors", "Keys", "Users",
+                              "Orders"])
             self.assertNotRegex(browser.text("body"), "(?i)service|instance|namespace")
             for page, shown in (("Groups", "notes"), ("Nodes", "up"), ("Users", "ann")):
                 browser.click("header nav a", page)

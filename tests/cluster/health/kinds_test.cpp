@@ -68,6 +68,16 @@ TEST_CASE("a kind's group without a leader is a fault once that lasts or has a c
   CHECK(row_named(seen, "tenant:new").is_leaderless);
 }
 
+TEST_CASE("a group without a leader is offered a rescue only if it has lost its majority") {
+  auto seen = with_tenant(true);
+  const bool has_majority = GENERATE(false, true);
+  kill(seen, three);
+  for (auto& node : seen.nodes) lose_leader(node, "tenant:a");
+  if (!has_majority) seen.nodes[1].replicas.at("tenant:a").last = {};
+  REQUIRE_THAT(lines_of(seen), Contains("groups without a leader: tenant:a"));
+  CHECK((lines_of(seen).find("troupectl rescue") == std::string::npos) == has_majority);
+}
+
 TEST_CASE("a factory that fails for many groups is one finding, with its exception") {
   auto seen = with_tenant(GENERATE(false, true));
   for (int i = 100; i < 400; ++i) {
