@@ -7,15 +7,22 @@
 #include <memory>
 #include <new>
 
-// Redirects the calls below to the widest vector instructions that this CPU has.
+// These variants use the widest vector instructions that this CPU has. Only xxHash's shared library
+// has them, and a program that uses Troupe may link the static one, so the linker decides.
 #if defined(__x86_64__) && __has_include(<xxh_x86dispatch.h>)
+#define XXH_DISPATCH_DISABLE_REPLACE
 #include <xxh_x86dispatch.h>
+#pragma weak XXH3_64bits_dispatch
+#pragma weak XXH3_64bits_update_dispatch
+#define TROUPE_FASTEST(function) (&function##_dispatch != nullptr ? function##_dispatch : function)
+#else
+#define TROUPE_FASTEST(function) function
 #endif
 
 namespace troupe::codec {
 
 std::uint64_t checksum64(std::string_view bytes) {
-  return XXH3_64bits(bytes.data(), bytes.size());
+  return TROUPE_FASTEST(XXH3_64bits)(bytes.data(), bytes.size());
 }
 
 std::uint64_t checksum64(std::string_view first, std::string_view second) {
@@ -30,8 +37,8 @@ std::uint64_t checksum64(std::string_view first, std::string_view second) {
                                                                        &XXH3_freeState);
   if (!state) throw std::bad_alloc();
   XXH3_64bits_reset(state.get());
-  XXH3_64bits_update(state.get(), first.data(), first.size());
-  XXH3_64bits_update(state.get(), second.data(), second.size());
+  TROUPE_FASTEST(XXH3_64bits_update)(state.get(), first.data(), first.size());
+  TROUPE_FASTEST(XXH3_64bits_update)(state.get(), second.data(), second.size());
   return XXH3_64bits_digest(state.get());
 }
 
