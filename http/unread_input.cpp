@@ -1,14 +1,15 @@
 #include "http/unread_input.hpp"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "http/unsupported_guarantees.hpp"
 #include "http/wire/error_answer.hpp"
 #include "http/wire/json_body.hpp"
+#include "http/wire/text_forms.hpp"
 
 namespace troupe::http {
 namespace {
@@ -61,22 +62,13 @@ constexpr input_rule input_rules[] = {
     {"PUT", "restore/backup", {}, body_form::bytes, " offset "},
     {"POST", "erasure", {}, body_form::fields, " phase wait_ms "},
     {"POST", "kv/forget-events", {}, body_form::fields, " before "},
-    {"POST", "apps/*/resharding", {}, body_form::fields, " shards "},
+    {"POST", "apps/*/resharding", {}, body_form::fields, " shards dry_run "},
     {"POST", "apps/*/start", {}, body_form::fields},
     {"POST", "apps/*/reset-time", {}, body_form::fields},
     {"POST", "apps/*/views", {}, body_form::fields},
     // The other operations of an app check their parameters themselves.
     {"POST", "apps/*/*", {}, body_form::fields, "*"},
 };
-
-/// With these, other routes select what they act on. An unknown parameter is ignored unless it is
-/// one of them or a name in input_rules, because clients add their own, such as one that defeats a
-/// cache.
-constexpr std::string_view selector_names =
-    " all app group id key kind name reason shard timer type ";
-
-/// Any route accepts these as the fields of a form.
-constexpr std::string_view credential_names = " accessToken Authorization username password ";
 
 bool matches_path(std::string_view pattern, std::string_view path) {
   const auto star = pattern.find('*');
@@ -99,66 +91,60 @@ bool is_among(std::string_view names, const std::string& name) {
          names.find(' ' + name + ' ') != std::string_view::npos;
 }
 
-response unread(const std::string& name, std::string_view names) {
-  constexpr std::size_t shown_bytes_max = 64;
-  return invalid_argument(
-      "body: this route does not read \"" + name.substr(0, shown_bytes_max) + "\"" +
-      (names.empty() ? ", or any other member"
-                     : ", but only:" + std::string(names.substr(0, names.size() - 1))));
-}
-
-std::optional<response> reject_unread_parameters(std::string_view query, const input_rule& rule) {
-  parameters given;
-  if (!given.add_form(query)) return invalid_argument("query: " + std::string(bad_escape));
-  const auto fields = rule.form == body_form::fields ? rule.names : std::string_view();
-  if (rule.parameters == "*" || fields == "*") return std::nullopt;
-  for (const auto& one : given.all()) {
-    const auto& name = one.first;
-    const auto is_listed = [&name](const input_rule& other) {
-      return is_among(other.names, name) || is_among(other.parameters, name);
-    };
-    if (is_among(rule.parameters, name) || is_among(fields, name) ||
-        is_among(credential_names, name)) {
-      continue;
-    }
-    if (is_among(rule.names, name)) {
-      return invalid_argument(name + ": must be a member of the JSON body");
-    }
-    if (is_among(selector_names, name) || std::ranges::any_of(input_rules, is_listed)) {
-      return invalid_argument(name + ": is not a parameter of this request");
+/// `is_read` says whether the route reads a name from these.
+std::optional<response> check_fields(const request& r, const parameters& given,
+                                     const auto& is_read) {
+  std::map<std::string_view, std::string_view> first;
+  for (const auto& [name, value] : given.all()) {
+    if (!is_read(name)) {
+      auto rejected = reject_unread_condition(r, name, equal_ignoring_case(value, "false"));
+      if (rejected) return rejected;
+    } else if (first.try_emplace(name, value).first->second != value) {
+      return invalid_argument(name + ": is given twice, with different values");
     }
   }
   return std::nullopt;
 }
 
-/// Finds the first member of an object that is not among `names`, or is repeated. Builds no tree.
+/// The route would ignore it there, and use its default instead.
+std::optional<response> reject_misplaced_member(const parameters& query, const input_rule& rule) {
+  for (const auto& one : query.all()) {
+    if (rule.form == body_form::members && is_among(rule.names, one.first)) {
+      return invalid_argument(one.first + ": must be a member of the JSON body");
+    }
+  }
+  return std::nullopt;
+}
+
+/// Finds the first member of an object that is an unread condition, or is among `names` and
+/// repeated. Builds no tree.
 class member_check : public nlohmann::json::json_sax_t {
  public:
-  explicit member_check(std::string_view names) : names_(names) {}
+  member_check(const request& r, std::string_view names) : request_(r), names_(names) {}
 
   std::optional<response> rejection;
 
   bool key(string_t& name) override {
     if (depth_ != 1) return true;
     if (!is_among(names_, name)) {
-      rejection = unread(name, names_);
+      unread_ = name;
     } else if (!seen_.insert(name).second) {
       rejection = invalid_argument("body: has \"" + name + "\" twice");
     }
     return !rejection;
   }
-  bool start_object(std::size_t /*size*/) override { return ++depth_ > 0; }
+  bool start_object(std::size_t /*size*/) override { return take_value() && ++depth_ > 0; }
   bool end_object() override { return depth_-- > 0; }
-  bool start_array(std::size_t /*size*/) override { return depth_ > 0; }
+  bool start_array(std::size_t /*size*/) override { return take_value(); }
   bool end_array() override { return true; }
-  bool null() override { return true; }
-  bool boolean(bool /*value*/) override { return depth_ > 0; }
-  bool number_integer(number_integer_t /*value*/) override { return depth_ > 0; }
-  bool number_unsigned(number_unsigned_t /*value*/) override { return depth_ > 0; }
+  bool null() override { return take_value(); }
+  bool boolean(bool value) override { return take_value(!value); }
+  bool number_integer(number_integer_t /*value*/) override { return take_value(); }
+  bool number_unsigned(number_unsigned_t /*value*/) override { return take_value(); }
   bool number_float(number_float_t /*value*/, const string_t& /*text*/) override {
-    return depth_ > 0;
+    return take_value();
   }
-  bool string(string_t& /*value*/) override { return depth_ > 0; }
+  bool string(string_t& /*value*/) override { return take_value(); }
   bool binary(binary_t& /*value*/) override { return false; }
   bool parse_error(std::size_t /*at*/, const std::string& /*token*/,
                    const nlohmann::json::exception& /*why*/) override {
@@ -166,25 +152,19 @@ class member_check : public nlohmann::json::json_sax_t {
   }
 
  private:
+  bool take_value(bool is_false = false) {
+    if (!unread_.empty()) {
+      rejection = reject_unread_condition(request_, std::exchange(unread_, {}), is_false);
+    }
+    return !rejection;
+  }
+
+  const request& request_;
   std::string_view names_;
   std::set<std::string> seen_;
+  std::string unread_;  ///< the member whose value is next
   std::size_t depth_ = 0;
 };
-
-std::optional<response> reject_unread_fields(const exchange& call, std::string_view names) {
-  auto in_body = call.request();
-  in_body.query = {};
-  const auto fields = read_form(in_body);
-  if (!fields || fields->all().empty()) {
-    return invalid_argument(names.empty() ? "body: must be empty" : "body: must be a form");
-  }
-  for (const auto& [name, value] : fields->all()) {
-    const bool is_read = names == "*" || is_among(names, name) || is_among(credential_names, name);
-    if (!is_read) return unread(name, names);
-  }
-  const auto all = call.form();
-  return all ? reject_contradiction(*all) : std::nullopt;
-}
 
 }  // namespace
 
@@ -193,19 +173,31 @@ bool is_administrative_change(const request& r) {
 }
 
 std::optional<response> reject_unread_input(const exchange& call) {
-  const auto body = call.request().body;
-  const auto rule = input_rule_of(call.request());
-  if (auto rejected = reject_unread_parameters(call.request().query, rule)) return rejected;
-  if (rule.form == body_form::bytes ||
-      body.find_first_not_of(" \t\r\n") == std::string_view::npos) {
-    return std::nullopt;
-  }
+  const auto& r = call.request();
+  const auto rule = input_rule_of(r);
   // A route that reads JSON rejects any other body itself.
   const bool reads_json = rule.form == body_form::members;
-  member_check members(reads_json ? rule.names : std::string_view());
-  const bool is_json = nlohmann::json::sax_parse(body, &members);
+  const auto is_field = [&](const std::string& name) {
+    return rule.form == body_form::fields && (rule.names == "*" || is_among(rule.names, name));
+  };
+  const auto is_parameter = [&](const std::string& name) {
+    return is_field(name) || rule.parameters == "*" || is_among(rule.parameters, name);
+  };
+  parameters query;
+  if (!query.add_form(r.query)) return invalid_argument("query: " + std::string(bad_escape));
+  if (auto rejected = reject_misplaced_member(query, rule)) return rejected;
+  if (auto rejected = check_fields(r, query, is_parameter)) return rejected;
+  if (rule.form == body_form::bytes || r.body.empty()) return std::nullopt;
+
+  member_check members(r, reads_json ? rule.names : std::string_view());
+  const bool is_json = nlohmann::json::sax_parse(r.body, &members);
   if (members.rejection || is_json || reads_json) return std::move(members.rejection);
-  return reject_unread_fields(call, rule.names);
+  auto in_body = r;
+  in_body.query = {};
+  const auto fields = read_form(in_body);
+  if (auto rejected = fields ? check_fields(r, *fields, is_field) : std::nullopt) return rejected;
+  const auto all = call.form();
+  return all ? check_fields(r, *all, is_parameter) : std::nullopt;
 }
 
 }  // namespace troupe::http

@@ -24,6 +24,8 @@ enum route_set : unsigned {
   other_read = 1U << 6U,
   other_write = 1U << 7U,
   resharding_start = 1U << 8U,
+  /// Of an administrative change, the parts that it does not read.
+  unread_part = 1U << 9U,
 
   single_key = key_read | key_put | key_delete,
   key_writes = key_put | key_delete | key_transaction,
@@ -56,7 +58,7 @@ constexpr std::string_view prefix_advice =
 
 constexpr guarantee parameter_guarantees[] = {
     {" cas casmd5 prevexist previndex prevvalue modifyindex modrevision expectedversion "
-     "expectedterm ifversion ifmatch ifnonematch ifabsent ifexists ifnotexists nx xx ",
+     "expectedterm ifversion ifmatch ifnonematch ifabsent ifexists ifnotexists nx xx onlyif ",
      all_writes, condition_advice},
     {" version etag ", key_writes, condition_advice},
     {" rev revision ", key_routes, "only the current version is stored; see If-Match"},
@@ -74,6 +76,9 @@ constexpr guarantee parameter_guarantees[] = {
     {" wait waitindex index ", key_read | key_list, watch_advice, no_route, {}, true},
     {" recurse recursive rangeend ", key_routes, prefix_advice, no_route, {}, true},
     {" prefix ", key_routes, prefix_advice, key_list, "prefix", true},
+    {" if unless condition conditions ", unread_part, "this request would take effect in any case"},
+    {" type key prefix shard timer phase ", unread_part,
+     "this request would not be limited to that"},
 };
 
 constexpr guarantee header_guarantees[] = {
@@ -123,20 +128,32 @@ response unsupported(std::string_view name, const guarantee& asked) {
 /// No listed parameter is longer, even if every byte is percent-encoded.
 constexpr std::size_t guarantee_name_bytes_max = 64;
 
-std::optional<response> check_parameter(std::string_view field, unsigned route) {
+/// Null if the name asks for nothing on these routes.
+const guarantee* find_guarantee(std::string_view name, unsigned routes) {
+  if (name.size() > guarantee_name_bytes_max) return nullptr;
+  const auto listed = as_listed(name);
+  const auto* const found = std::ranges::find_if(parameter_guarantees, [&](const guarantee& one) {
+    return (one.asked_on & routes) != 0 && one.names.find(listed) != std::string_view::npos;
+  });
+  return found == std::end(parameter_guarantees) ? nullptr : found;
+}
+
+/// `earlier` has the values of the guarantees that the query has asked for so far.
+std::optional<response> check_parameter(std::string_view field, unsigned route,
+                                        std::map<std::string, std::string_view>& earlier) {
   const auto end = std::min(field.find('='), field.size());
   if (end > guarantee_name_bytes_max) return std::nullopt;
   const auto name = percent_decode(field.substr(0, end)).value_or("");
-  const auto listed = as_listed(name);
-  for (const auto& asked : parameter_guarantees) {
-    if ((asked.asked_on & route) == 0 || asked.names.find(listed) == std::string_view::npos) {
-      continue;
-    }
-    const bool is_implemented = (asked.implemented_on & route) != 0 && name == asked.spelling;
-    const bool is_off = asked.is_switch && equal_ignoring_case(field.substr(end), "=false");
-    if (!is_implemented && !is_off) return unsupported(name, asked);
+  const auto* const asked = find_guarantee(name, route);
+  if (asked == nullptr) return std::nullopt;
+  const auto value = field.substr(end);
+  const bool is_implemented = (asked->implemented_on & route) != 0 && name == asked->spelling;
+  const bool is_off = asked->is_switch && equal_ignoring_case(value, "=false");
+  if (!is_implemented && !is_off) return unsupported(name, *asked);
+  if ((route & all_writes) == 0 || earlier.try_emplace(name, value).first->second == value) {
+    return std::nullopt;
   }
-  return std::nullopt;
+  return invalid_argument(name + ": is given twice, with different values");
 }
 
 std::optional<response> check_header(std::string_view name, unsigned route) {
@@ -149,29 +166,21 @@ std::optional<response> check_header(std::string_view name, unsigned route) {
 
 }  // namespace
 
-std::optional<response> reject_contradiction(const parameters& given) {
-  std::map<std::string_view, std::string_view> first;
-  for (const auto& [name, value] : given.all()) {
-    if (first.try_emplace(name, value).first->second == value) continue;
-    return invalid_argument(name.substr(0, guarantee_name_bytes_max) +
-                            ": is given twice, with different values");
-  }
-  return std::nullopt;
+std::optional<response> reject_unread_condition(const request& r, std::string_view name,
+                                                bool is_false) {
+  const auto* const asked = find_guarantee(name, route_of(r) | unread_part);
+  if (asked == nullptr || (asked->is_switch && is_false)) return std::nullopt;
+  return unsupported(name, *asked);
 }
 
 std::optional<response> reject_unsupported_guarantee(const request& r) {
   const auto route = route_of(r);
   if (route == no_route) return std::nullopt;
+  std::map<std::string, std::string_view> asked;
   for (auto rest = r.query; !rest.empty();) {
     const auto field = rest.substr(0, rest.find('&'));
-    if (auto rejected = check_parameter(field, route)) return rejected;
+    if (auto rejected = check_parameter(field, route, asked)) return rejected;
     rest.remove_prefix(std::min(rest.size(), field.size() + 1));
-  }
-  if ((route & all_writes) != 0 && r.query.find('&') != std::string_view::npos) {
-    parameters given;
-    if (auto rejected = given.add_form(r.query) ? reject_contradiction(given) : std::nullopt) {
-      return rejected;
-    }
   }
   for (const auto& [name, value] : r.headers) {
     if (auto rejected = check_header(name, route)) return rejected;

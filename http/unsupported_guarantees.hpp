@@ -4,16 +4,19 @@
 #pragma once
 
 #include <optional>
+#include <string_view>
 
 #include "http/wire/exchange.hpp"
 
 namespace troupe::http {
 
-/// A 400 that names the right form, if the request asks for something that its route lacks.
-/// Also if it changes something, and its query has a contradiction.
+/// A 400 that names the right form, if the request asks for something that its route lacks. Also
+/// if it gives two different values for a guarantee that the route has.
 std::optional<response> reject_unsupported_guarantee(const request& r);
 
-/// A 400 if a parameter has two different values, of which a route would ignore one.
-std::optional<response> reject_contradiction(const parameters& given);
+/// The same for a parameter, member or field of an administrative change that its route does not
+/// read. Here the list also has the names that select a part of what the request changes.
+std::optional<response> reject_unread_condition(const request& r, std::string_view name,
+                                                bool is_false);
 
 }  // namespace troupe::http

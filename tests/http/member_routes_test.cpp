@@ -147,8 +147,7 @@ TEST_CASE("a malformed change is refused by field, value and limit") {
   for (const auto* body : {"", "{", "[]", "{}", R"({"changes":null})", R"({"changes":{}})"}) {
     CHECK(complaint_about(s, body) == R"(body: must be {\"changes\":[…]})");
   }
-  CHECK(complaint_about(s, R"({"changes":[],"transitions":"explicit"})") ==
-        R"(body: this route does not read \"transitions\", but only: changes transition)");
+  CHECK(complaint_about(s, R"({"changes":[],"Dry-Run":true})").starts_with("Dry-Run: "));
   CHECK(complaint_about(s, R"({"changes":[],"transition":"slow"})") ==
         R"(transition: is \"slow\", not automatic, implicit or explicit)");
   CHECK(complaint_about_change(s, "7") == "changes[0]: is 7, not an object");

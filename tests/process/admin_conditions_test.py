@@ -1,4 +1,4 @@
-"""No administrative route that changes something ignores a part of its request."""
+"""No administrative route that changes something ignores a condition, or rejects anything else."""
 
 import contextlib
 import re
@@ -37,20 +37,20 @@ class AdminConditionsTest(unittest.TestCase):
         self.assertEqual(response.status, 400, request)
         self.assertIn(why, response.json()["message"], request)
 
-    def test_every_route_rejects_an_unread_member_and_a_contradiction(self):
+    def test_every_route_rejects_a_condition_in_any_spelling(self):
         routes = documented_changes()
         self.assertGreater(len(routes), 40)
         for route in sorted(routes):
-            self.assert_rejected("type: is given twice", route, "?type=a&type=b")
+            self.assert_rejected("If-Version: ", route, "?If-Version=1")
             if route in TAKE_BYTES:
                 continue
-            self.assert_rejected('does not read "only_if"', route, "", '{"only_if":1}')
+            self.assert_rejected("only_if: ", route, "", '{"note":[{}],"only_if":1}')
+            self.assert_rejected("dryRun: ", route, "", '{"dryRun":true}')
             if route not in TAKE_ANY_FIELD:
-                self.assert_rejected("body", route, "", "only_if=1", FORM)
-                self.assert_rejected("body", route, "", '["only_if"]')
+                self.assert_rejected("", route, "", "only_if=1", FORM)
         self.assertEqual(self.node.get_json("/actors/v1")["apps"], ["shop"])
 
-    def test_a_parameter_of_another_route_or_of_the_body_is_rejected(self):
+    def test_a_selector_of_another_route_or_a_member_in_the_query_is_rejected(self):
         for route in documented_changes() - TAKE_ANY_FIELD:
             self.assert_rejected("", route, "?timer=t")
         self.assert_rejected("type", "DELETE /admin/v1/apps/{}", "?type=Counter")
@@ -64,9 +64,11 @@ class AdminConditionsTest(unittest.TestCase):
 
     def test_a_request_that_asks_for_nothing_more_is_accepted(self):
         for query, body in [("", "{}"), ("", " \n"), ("", "null"), ("", "username=a&password=b"),
-                            ("?timeout_ms=900&timeout_ms=900&_=1", "")]:
+                            ("?timeout_ms=900&timeout_ms=900&_=1", ""), ("", '""'), ("", "by=cron"),
+                            ("?user=cron&reason=a&reason=b", '{"note":1,"note":2,"dry_run":false}')]:
             response = self.send("POST /admin/v1/last-backup", query, body, FORM)
             self.assertEqual(response.status, 200, (query, body))
+        self.assertEqual(self.send("PUT /kv/v1/key", "?tag=web&tag=eu", "value").status, 200)
 
 
 if __name__ == "__main__":
