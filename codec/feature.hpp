@@ -125,6 +125,8 @@ enum class feature : std::uint8_t {
   lasting_pauses = 6,
   /// The position of a call in a lane stays valid across a resharding.
   lasting_positions = 6,
+  /// The reply to an operator's deletion says whether the actor existed.
+  deletion_reports = 7,
 
   // ---- workers ----------------------------------------------------------------------------------
   /// A worker app keeps its earlier versions and who declared them, and an operator can go back.
@@ -147,6 +149,8 @@ enum class feature : std::uint8_t {
   table_changes = 5,
   /// A worker can check the starts and signals of its workflows before they are accepted.
   checked_starts = 5,
+  /// A worker states what its SDK can replay, and gets no other runs.
+  sdk_levels = 7,
 
   // ---- workflows --------------------------------------------------------------------------------
   /// Apps can run workflows.
@@ -195,6 +199,13 @@ enum class feature : std::uint8_t {
   retries_first = 6,
   /// A start can replace a run that has ended.
   key_reuse = 6,
+  /// A run can own all that it has started, and its header says whether it was undone.
+  strict_runs = 7,
+  /// A run's end loses nothing: neither a signal that may start the next run, nor a step that a
+  /// retry must repeat, nor a child's late failure.
+  lossless_endings = 7,
+  /// A message from a handler can start a run whose key is reused.
+  sent_key_reuse = 7,
 
   // ---- accounts ---------------------------------------------------------------------------------
   /// Services and end users can have tokens. A restore ends those of services.

@@ -177,7 +177,7 @@ void fields(auto& f, codec::is<resync_command> auto& m) {
 }
 
 template <class Empty>
-  requires std::is_empty_v<Empty>
+requires std::is_empty_v<Empty>
 void fields(auto& /*f*/, Empty& /*m*/) {}
 
 void fields(auto& f, codec::is<actor_query> auto& m) {
@@ -280,6 +280,9 @@ void fields(auto& f, codec::is<control_reply> auto& m) {
   f("next", m.next);
   f("until", m.until);
   f("has_more", m.has_more);
+  if (!final_part(f, m.was_absent)) return;
+  f("was_absent", m.was_absent);
+  f.require(m.was_absent, "was_absent: must be left out if it is false");
 }
 
 void fields(auto& f, codec::is<work_reply> auto& m) {
@@ -324,9 +327,9 @@ constexpr std::size_t command_header_bytes = 18;
 // The alternatives of each variant are in the order of their operations.
 constexpr auto first_command = static_cast<std::size_t>(operation::call);
 constexpr auto first_query = static_cast<std::size_t>(operation::query);
-static_assert(first_command + std::variant_size_v < shard_command > -1 ==
+static_assert(first_command + std::variant_size_v<shard_command> - 1 ==
               static_cast<std::size_t>(operation::turn_done));
-static_assert(first_query + std::variant_size_v < shard_query > -1 ==
+static_assert(first_query + std::variant_size_v<shard_query> - 1 ==
               static_cast<std::size_t>(operation::list_versions));
 
 /// Which alternative of `Variant` the bytes claim to be.

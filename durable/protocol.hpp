@@ -334,7 +334,8 @@ enum class actor_action : std::uint8_t {
 struct control_command {
   actor_action action = actor_action::pause;
   actor_address actor{};
-  std::string timer{};  ///< for cancel_timer
+  /// For cancel_timer. From level 7, terminate_run spares a finished run unless it is empty.
+  std::string timer{};
 };
 /// Ends a pending effect; its actor gets `outcome_unknown`. Error: invalid_argument if it has
 /// ended.
@@ -718,6 +719,8 @@ struct control_reply {
   std::uint64_t next = 0;
   std::uint64_t until = 0;
   bool has_more = false;
+  /// From level 7, for a deletion: the actor had no state, and no work in its inbox.
+  bool was_absent = false;
 };
 
 struct work_reply {

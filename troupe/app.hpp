@@ -22,11 +22,13 @@
 namespace troupe {
 
 /// What `cancel` does to a run. A workflow chooses it with
-/// `static constexpr auto cancellation = troupe::cancellation_rule::stop;`, or an app in its
+/// `static constexpr auto cancellation = troupe::cancellation_rule::strict;`, or an app in its
 /// options.
 enum class cancellation_rule : std::uint8_t {
   interrupt,  ///< the default: one wait for a sleep, a signal or a child throws `cancelled`
   stop,       ///< steps in flight end, and all later ones throw run_cancelled; needs level 4
+  /// Like `stop`, but a run is either done or undone, together with its children; needs level 7.
+  strict,
 };
 
 }  // namespace troupe
@@ -52,7 +54,7 @@ struct app_options {
   std::chrono::milliseconds idempotency_key_ttl = std::chrono::hours{24};
   /// How long a finished run of a workflow is kept: 1 s to 3,650 days.
   std::chrono::milliseconds workflow_retention = std::chrono::days{7};
-  /// For the workflows that declare no `cancellation`. Choosing `stop` needs a new version.
+  /// For the workflows that declare no `cancellation`. Changing it needs a new version.
   cancellation_rule cancellation = cancellation_rule::interrupt;
 };
 

@@ -102,6 +102,13 @@ class context {
     check_receiver<Actor, Message>();
     post(durable::type_of<Actor>(), key, durable::type_of<Message>(), &message, false);
   }
+  /// Like send() with a workflow's input, but replaces a run that has ended, as ref::start_again()
+  /// does. Use it for a key that recurs, such as that of a nightly job. Needs feature level 7.
+  template <class Workflow, class Input>
+  void start_again(std::string_view key, const Input& input) {
+    check_receiver<Workflow, Input>();
+    post_start_again(durable::type_of<Workflow>(), key, durable::type_of<Input>(), &input);
+  }
   /// Like send(), after this delay. It cannot be cancelled, and arrives even if this actor is
   /// destroyed meanwhile.
   template <class Actor, class Message>
@@ -209,6 +216,8 @@ class context {
   request_id post(const durable::type_info& actor, std::string_view key,
                   const durable::type_info& type, const void* message, bool wants_response,
                   const durable::any_duration* delay_or_timeout = nullptr);
+  void post_start_again(const durable::type_info& workflow, std::string_view key,
+                        const durable::type_info& type, const void* input);
   void repeat(std::string_view name, std::string schedule, const durable::type_info& type,
               const void* message);
   void start_timer(std::string_view name, time_point due, const durable::type_info& type,

@@ -4,7 +4,7 @@
 //     struct reminder {
 //       TROUPE_FIELDS(reminder)
 //       using signals = troupe::list<paid>;
-//       static constexpr auto cancellation = troupe::cancellation_rule::stop;
+//       static constexpr auto cancellation = troupe::cancellation_rule::strict;
 //
 //       static bool run(troupe::workflow& w, const invoice& due) {
 //         if (w.signal<paid>().get_for(std::chrono::days{14})) return true;
@@ -50,8 +50,9 @@ class step_failed : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-/// With cancellation_rule::stop, every wait throws it after the run was cancelled, except those for
-/// shielded steps and for steps that were in flight. If nothing catches it, the run has failed.
+/// With cancellation_rule::strict or stop, every wait throws it after the run was cancelled, except
+/// those for shielded steps and for steps that were in flight. A strict run then fails, even if the
+/// function catches it.
 class run_cancelled : public std::runtime_error {
  public:
   run_cancelled() : std::runtime_error("the run was cancelled") {}
@@ -64,7 +65,8 @@ class cancelled : public step_failed {
 };
 
 /// An effect may or may not have run. If nothing catches it, the run is stuck, and `resume` retries
-/// the effect with the same key.
+/// the effect with the same key. A strict run throws it only at a limit on retries that the program
+/// has set, and then fails if the step has an undo step.
 class step_uncertain : public std::runtime_error {
  public:
   using std::runtime_error::runtime_error;
@@ -293,6 +295,7 @@ class workflow {
   }
 
   /// Starts a run of another workflow, or of this one. The step fails if the key is in use.
+  /// A strict run owns its child: if it is undone, so is the child, even after completing.
   template <class Workflow, class Input>
   [[nodiscard]] auto child(std::string_view key, const Input& input) {
     static_assert(durable::workflow_type<Workflow>,
@@ -302,6 +305,18 @@ class workflow {
     return step<durable::run_result_t<Workflow>>(
         replay_, start_child(durable::type_of<Workflow>(), key, durable::type_of<Input>(),
                              std::addressof(input)));
+  }
+
+  /// Like child(), but the new run belongs to no other, and the step ends once it has started.
+  /// Use result_of() for its result. Needs feature level 7.
+  template <class Workflow, class Input>
+  step<void> detached_child(std::string_view key, const Input& input) {
+    static_assert(durable::workflow_type<Workflow>,
+                  "troupe: pass a workflow to detached_child<>(); use call<>() for an actor");
+    static_assert(std::is_same_v<Input, durable::run_input_t<Workflow>>,
+                  "troupe: pass the input that the child's run() takes");
+    return {replay_, detach(durable::type_of<Workflow>(), key, durable::type_of<Input>(),
+                            std::addressof(input))};
   }
 
   /// The result of another run, once that has ended. The step fails if that run fails or does not
@@ -360,6 +375,8 @@ class workflow {
                      const durable::type_info& type, const void* message, bool wants_response);
   std::uint32_t start_child(const durable::type_info& child, std::string_view key,
                             const durable::type_info& type, const void* input);
+  std::uint32_t detach(const durable::type_info& child, std::string_view key,
+                       const durable::type_info& type, const void* input);
   std::uint32_t start_effect(const durable::type_info& type, const void* request,
                              const durable::type_info& returned, const step_limit* limit);
   std::uint32_t await_run(const durable::type_info& type, std::string_view key);
@@ -432,12 +449,17 @@ class ref<Workflow> : public ref<durable::run_actor<Workflow>> {
   }
 
   /// Waits until the run has completed or failed, also while it is stuck or not yet started.
-  /// Errors: refused, with the error of a failed run; read_timed_out after `timeout`.
+  /// Errors: refused, with the error of a failed run, or with the reason run_not_found if the run
+  /// is deleted meanwhile; read_timed_out after `timeout`.
   [[nodiscard]] std::future<outcome<result_type>> result(durable::any_duration timeout) const {
     return watched_future::of<outcome<result_type>>([&](const auto& done) {
       this->wait_until(
           workflow::status{},
-          [](const durable::run_summary& now) { return durable::run_phase::is_final(now.phase); },
+          [has_existed = false](const durable::run_summary& now) mutable {
+            const bool is_deleted =
+                std::exchange(has_existed, !now.phase.empty()) && now.phase.empty();
+            return is_deleted || durable::run_phase::is_final(now.phase);
+          },
           timeout,
           [done](outcome<workflow::status_of<Workflow>> ended) {
             done(result_in(std::move(ended)));
@@ -459,6 +481,10 @@ class ref<Workflow> : public ref<durable::run_actor<Workflow>> {
 
   static outcome<result_type> result_in(outcome<workflow::status_of<Workflow>> ended) {
     if (!ended) return raft::unexpected(std::move(ended).error());
+    if (ended->phase.empty()) {
+      return raft::unexpected(
+          error{error_code::refused, "the run was deleted", {}, error_reason::run_not_found});
+    }
     if (ended->phase == durable::run_phase::failed) {
       return raft::unexpected(
           error{error_code::refused, ended->error, {}, error_reason::run_failed});

@@ -5,6 +5,7 @@
 #include "codec/feature.hpp"
 #include "durable/api/define_actor.hpp"
 #include "durable/encoding/schema_builder.hpp"
+#include "durable/encoding/start_signal.hpp"
 
 namespace troupe {
 
@@ -94,6 +95,22 @@ request_id context::post(const durable::type_info& actor, std::string_view key,
   const auto id = backend_.request(*receiver, key, handler, std::move(bytes));
   if (due_ms) backend_.set_deadline(id, *due_ms);
   return id;
+}
+
+void context::post_start_again(const durable::type_info& workflow, std::string_view key,
+                               const durable::type_info& type, const void* input) {
+  if (!backend_.supports(codec::feature::sent_key_reuse)) {
+    fail_handler(durable::needs_level_message(codec::feature::sent_key_reuse, "start_again()"));
+  }
+  const auto* receiver = app_.find_actor(workflow.name);
+  if (receiver == nullptr || !receiver->is_workflow ||
+      handler_for(*receiver, type).name != "start") {
+    fail_handler("start_again() needs a workflow of app " + app_.name + " and its input, not " +
+                 type_name(workflow) + " and " + type_name(type));
+  }
+  durable::require_key("the receiver's key", key);
+  backend_.send(*receiver, key, {.name = std::string(durable::start_again_name)},
+                durable::encode_or_fail("the input", type, input));
 }
 
 std::optional<durable::actor_address> context::sender() const {

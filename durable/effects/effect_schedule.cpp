@@ -333,9 +333,10 @@ effect_done_command effect_schedule::result_of(const effect_type& type, std::uin
     const auto own_bytes = done.failure.message.size();
     done.failure.message += effect.outcome.causes;
     done.failure = as_final(std::move(done.failure));
-    const failure_facts facts{past.attempts > 1 || is_inherited, type.options.at_most_once,
-                              past.attempts == 0 && !is_inherited,
-                              done.failure.message.size() - own_bytes};
+    const failure_facts facts{
+        past.attempts > 1 || is_inherited, type.options.at_most_once,
+        past.attempts == 0 && !is_inherited, done.failure.message.size() - own_bytes,
+        past.is_at_retry_limit && status.supports(codec::feature::strict_runs)};
     done.value = facts.encode();
   }
   return done;
@@ -444,11 +445,14 @@ bool effect_schedule::settle(effect_type& type, std::uint64_t id, active_effect&
   auto& past = histories_[id];
   past.last_error = start_of_error(failure.message);
   past.last_causes = start_of_error(effect.outcome.causes);
+  const auto& options = type.options;
+  const bool is_late = now_ms >= effect.retry_end_ms;
+  past.is_at_retry_limit = !effect.outcome.should_retry ||
+                           (options.retries && std::cmp_greater(past.attempts, *options.retries)) ||
+                           (is_late && options.retry_period != effect_options{}.retry_period);
   if (!effect.outcome.should_retry) return true;
 
-  const auto& options = type.options;
-  if (past.is_stopped || now_ms >= effect.retry_end_ms ||
-      (options.retries && std::cmp_greater(past.attempts, *options.retries))) {
+  if (past.is_stopped || is_late || past.is_at_retry_limit) {
     failure.message.insert(0, "no attempt succeeded; the last error: ");
     return true;
   }

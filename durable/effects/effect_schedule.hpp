@@ -104,6 +104,7 @@ class effect_schedule {
     std::string last_causes{};
     bool is_stopped = false;                ///< see retry_stop.hpp
     bool is_claimed = false;                ///< by this leader
+    bool is_at_retry_limit = false;         ///< see failure_facts
     std::uint64_t held_ms = 0;              ///< by a pause, before any attempt of any leader
     std::uint64_t queued_at_ms = never_ms;  ///< since when it has needed a permit
     std::uint64_t queued_for_ms = 0;        ///< for its earlier permits

@@ -410,7 +410,10 @@ class json_exporter {
     for (auto left = in.map(at); left > 0; --left) {
       const auto name = in.text(at.field("(name)"));
       const auto field = fields.find(name);
-      if (field == fields.end() || (field->second.is_retired && shown_ == retired_fields::none)) {
+      if (field == fields.end() && name == undone_field) {
+        members["undone"] = text_of({type_kind::boolean}, in, at.field(name));
+      } else if (field == fields.end() ||
+                 (field->second.is_retired && shown_ == retired_fields::none)) {
         in.skip(at.field(name));
       } else {
         members[name] = text_of(field->second.type, in, at.field(name));
@@ -535,8 +538,8 @@ raft::expected<by_name<std::string>, error> members_from_json(const schema& acti
     for (const auto& [name, type] : types) {
       auto& given = body[name];
       if (given.is_null()) given = nlohmann::json::object();
-      auto value =
-          import_json(active, type, [&]() -> const nlohmann::json& { return given; }, options);
+      auto value = import_json(
+          active, type, [&]() -> const nlohmann::json& { return given; }, options);
       if (!value) {
         auto why = std::move(value).error();
         why.message.insert(0, name + ": ");

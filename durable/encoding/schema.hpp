@@ -18,6 +18,10 @@
 
 namespace troupe::durable {
 
+/// A boolean field of a run's status that no schema lists, because adding it would force a new
+/// version on every app with a workflow. JSON has it as `undone`, and only if it is true.
+inline constexpr std::string_view undone_field = "troupe_undone";
+
 template <class T>
 using by_name = std::map<std::string, T, std::less<>>;
 

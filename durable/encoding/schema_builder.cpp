@@ -53,6 +53,7 @@ void schema_builder::add_struct(const type_info& type) {
   require_wire_name("struct '" + name + "'", name);
   auto& fields = into_.structs[name];
   for (const auto& field : type.fields) {
+    if (field.name == undone_field && name.ends_with("_run_status")) continue;
     const auto what = "field '" + name + "." + field.name + "'";
     require_wire_name(what, field.name);
     schema_field described{add(field.type()), raft::bytes(field.default_value), field.is_retired};

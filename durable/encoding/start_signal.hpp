@@ -27,6 +27,10 @@ std::string_view signal_after_start(std::string_view name);
 /// For "start" or "start.SIGNAL": the name of the same call if it may reuse the run's key.
 std::string with_key_reuse(std::string_view name);
 bool is_start_again(std::string_view name);
+/// The handler whose message has this name. From level 7, a handler may send "start-again".
+constexpr std::string_view handler_behind(std::string_view name) {
+  return name == start_again_name ? "start" : name;
+}
 /// Whether it is any of these calls.
 bool is_extended_start(std::string_view name);
 

@@ -16,8 +16,13 @@
 namespace troupe::durable {
 namespace {
 
-std::string_view run_order_for(actor_action action) {
-  if (action == actor_action::terminate_run) return run_order::terminate;
+std::string_view run_order_for(const control_command& control, const shard_write& w) {
+  const auto action = control.action;
+  if (action == actor_action::terminate_run) {
+    const bool spares_finished =
+        !control.timer.empty() && w.supports(codec::feature::lossless_endings);
+    return spares_finished ? run_order::terminate_unfinished : run_order::terminate;
+  }
   return action == actor_action::retry_run ? run_order::retry : run_order::retry_now;
 }
 
@@ -128,15 +133,18 @@ reply entry_run::operator()(const control_command& control) {
       break;
     case actor_action::erase:
       actors::allow_queries(actor.type, actor.key);
+      done.was_absent = w_.supports(codec::feature::deletion_reports) &&
+                        load_actor(w_.batch, w_.record, actor).revision == 0;
       erase_actor(actor);
       done.count = purge_inbox(w_, actor, true);
+      done.was_absent = done.was_absent && done.count == 0;
       forgive(w_, actor);
       end_pause(w_, actor);
       break;
     case actor_action::terminate_run:
     case actor_action::retry_run:
     case actor_action::retry_steps_now:
-      problem = work_.order_run(actor, run_order_for(control.action));
+      problem = work_.order_run(actor, run_order_for(control, w_));
       if (problem.code != error_code::ok) return failed_reply(std::move(problem));
       done.count = 1;
       break;

@@ -7,6 +7,7 @@
 
 #include "codec/base64.hpp"
 #include "durable/encoding/json.hpp"
+#include "durable/encoding/start_signal.hpp"
 #include "durable/encoding/value_codec.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/encoding/worker_json.hpp"
@@ -151,7 +152,8 @@ class result_reader {
     const auto with_message = [&](action_kind kind, actor_address to) {
       const auto& name = in.text("name");
       const auto& type = kind == action_kind::set_timer ? id_.basis.actor.type : to.type;
-      auto payload = in.value("params", active_, handler_of(type, name).message, detail_);
+      auto payload =
+          in.value("params", active_, handler_of(type, handler_behind(name)).message, detail_);
       return worker_action{kind, std::move(to), name, std::move(payload)};
     };
     const auto& verb = in.text("do");
@@ -431,8 +433,9 @@ raft::expected<parsed_exchange, error> parse_exchange(
     };
     each(in.list("running", running_turns_max),
          [&](const nlohmann::json& one) { request.running.push_back(named_in(one, "running")); });
-    each(in.list("finished", finished_turns_max),
-         [&](const nlohmann::json& one) { read_finished({one, "finished"}, detail, out); });
+    each(in.list("finished", finished_turns_max), [&](const nlohmann::json& one) {
+      read_finished({one, "finished"}, detail, out);
+    });
     if (const auto* const alone = in.find("alone")) {
       each({alone, 1}, [&](const nlohmann::json& one) { request.alone = named_in(one, "alone"); });
     }

@@ -76,6 +76,7 @@ void relay::exchange(std::uint64_t id, worker_exchange request, std::uint64_t no
   own.account = std::move(request.account);
   own.held_bytes_max = request.held_bytes_max;
   own.keeps_runs = request.keeps_runs;
+  own.sdk_level = request.sdk_level;
   own.served_types = std::move(request.served_types);
   if ((own.blocked.ms == 0) != (request.blocked.ms == 0)) {
     for (auto& [node, to] : own.links) to.has_news = true;
@@ -402,6 +403,7 @@ std::uint64_t relay::send(const std::string& worker, session& own, std::uint64_t
     request.keeps_runs = own.keeps_runs;
   }
   request.served_types = own.served_types;
+  if (codec::supports(level_, codec::feature::sdk_levels)) request.sdk_level = own.sdk_level;
   takes_.emplace(++requests_, pending_take{worker, node});
   if (asks) {
     request.capacity = std::max(own.waiting->capacity, 1U);

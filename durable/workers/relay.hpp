@@ -50,6 +50,7 @@ struct worker_exchange {
   bool keeps_runs = false;
   std::string checked_types{};  ///< see take_request
   std::string served_types{};   ///< likewise
+  std::uint32_t sdk_level = 0;  ///< likewise
 };
 
 struct exchange_reply {
@@ -115,8 +116,8 @@ class relay {
     take_request next{};  ///< what is to be sent
     bool has_news = false;
     std::uint64_t waiting_take = 0;
-    std::uint64_t asked_ms = 0;   ///< when that was sent
-    std::uint64_t asked_for = 0;  ///< and for which exchange
+    std::uint64_t asked_ms = 0;       ///< when that was sent
+    std::uint64_t asked_for = 0;      ///< and for which exchange
     bool asked_for_own_runs = false;  ///< and for nothing else
     std::uint64_t sent_ms = 0;
     std::uint64_t paused_until_ms = 0;
@@ -141,6 +142,7 @@ class relay {
     bool keeps_runs = false;
     std::string checked_types{};
     std::string served_types{};
+    std::uint32_t sdk_level = 0;
     std::uint32_t superseded_by = 0;
     std::uint32_t active_version = 0;
     std::uint64_t next_redirect_ms = 0;

@@ -134,7 +134,7 @@ class record_reader {
 
   void read_step(const json_object& in, run_record& out) {
     in.allow({"kind", "step", "do", "name", "check", "shielded", "shown", "truncated", "limit",
-              "type", "key", "params", "after_ms", "at_ms"});
+              "type", "key", "params", "after_ms", "at_ms", "child"});
     out.how = choice_in(in, "do", step_kind_names);
     out.name = text_in(in, "name");
     out.check = text_in(in, "check");
@@ -157,7 +157,13 @@ class record_reader {
     } else if (kind != step_kind::signal) {
       out.type = in.text("type");
       out.key = in.text("key");
-      const auto handler = kind == step_kind::child ? "start" : out.name;
+      if (undoes_child({kind, out.name})) {
+        out.value = value_ =
+            encode_value(static_cast<step_number>(in.number("child", 1, UINT32_MAX, 0)));
+        return;
+      }
+      const bool starts_run = kind == step_kind::child || detaches_child({kind, out.name});
+      const auto handler = starts_run ? "start" : out.name;
       out.value = awaits_other_run({kind, out.name}) ? encoded_defaults
                                                      : message_in(in, "params", out.type, handler);
     }
@@ -176,13 +182,16 @@ class record_reader {
   }
 
   void read_end(const json_object& in, run_record& out) {
-    in.allow({"kind", "phase", "value", "error", "steps", "caught", "can_undo"});
+    in.allow(
+        {"kind", "phase", "value", "error", "steps", "caught", "can_undo", "undone", "has_undo"});
     out.how = choice_in(in, "phase", ending_names);
     out.value = out.how == as_how(run_ending::completed)
                     ? value_in(in, "value", result_type_of(active_, type_))
                     : text_in(in, "error");
     if (in.flag("caught")) out.flags |= record_flag::caught;
     if (in.flag("can_undo")) out.flags |= record_flag::undoes;
+    if (in.flag("undone")) out.flags |= record_flag::undone;
+    if (in.flag("has_undo")) out.flags |= record_flag::has_undo;
     if (in.find("steps") != nullptr) out.check = steps_in(in);
   }
 
@@ -198,11 +207,13 @@ class record_reader {
 
   /// It travels like progress.
   std::string read_undo(const json_object& in) {
-    in.allow({"kind", "error", "steps"});
-    return encode_record({.kind = record_kind::event,
-                          .name = undo_record_name,
-                          .value = in.text("error"),
-                          .check = steps_in(in)});
+    in.allow({"kind", "error", "steps", "level"});
+    return encode_record(
+        {.kind = record_kind::event,
+         .flags = in.number("level", 1, UINT32_MAX, 0) >= 7 ? record_flag::level_7 : 0,
+         .name = undo_record_name,
+         .value = in.text("error"),
+         .check = steps_in(in)});
   }
 
   /// It travels as an event without a step, which all releases reject alike below level 5.
@@ -248,8 +259,10 @@ class record_writer {
       case record_kind::start:
         write_value("input", type_, "start", &schema_handler::message, record.value);
         if (record.has(record_flag::level_5)) {
-          add_.number("level", record.has(record_flag::level_6) ? 6 : 5);
+          const auto below_7 = record.has(record_flag::level_6) ? 6U : 5U;
+          add_.number("level", record.has(record_flag::level_7) ? 7U : below_7);
         }
+        if (record.has(record_flag::strict)) add_.json("strict", "true");
         if (record.has(record_flag::has_ended)) add_.json("has_ended", "true");
         break;
       case record_kind::resume:
@@ -300,6 +313,8 @@ class record_writer {
     add_.text("state", step_state_names.at(record.how));
     if (record.has(record_flag::threw)) add_.json("threw", "true");
     if (record.has(record_flag::may_have_run)) add_.json("may_have_run", "true");
+    if (record.has(record_flag::undone)) add_.json("undone", "true");
+    if (record.has(record_flag::held)) add_.json("held", "true");
     if (record.how != as_how(step_state::completed)) return add_.text("error", record.value);
     if (record.has(record_flag::by_worker)) return add_.text("text", record.value);
     if (record.type.empty()) return add_.json("value", "null");
@@ -308,7 +323,7 @@ class record_writer {
 
   /// The worker's version may be older than the value, and the function may never need it.
   void write_value(std::string_view member, std::string_view type, std::string_view handler,
-                   schema_type schema_handler::* part, std::string_view bytes) {
+                   schema_type schema_handler::*part, std::string_view bytes) {
     const auto* const found = handler_in(active_, type, handler);
     if (found == nullptr) {
       return add_.text("unreadable", "this version has no handler " + std::string(handler));

@@ -37,7 +37,7 @@ void fields(auto& f, codec::is<take_request> auto& m) {
   const auto has_more = [&m] {
     return m.held_bytes_max != 0 || m.blocked.ms != 0 || m.is_superseded || m.has_live_runs;
   };
-  const bool has_types = !m.checked_types.empty() || !m.served_types.empty();
+  const bool has_types = !m.checked_types.empty() || !m.served_types.empty() || m.sdk_level != 0;
   if (!final_part(f, has_more() || has_types)) return;
   f("held_bytes_max", m.held_bytes_max);
   f("blocked_ms", m.blocked.ms);
@@ -51,11 +51,15 @@ void fields(auto& f, codec::is<take_request> auto& m) {
     return f.require(has_more(), "held_bytes_max: must be left out if it and the rest are 0");
   }
   f("checked_types", m.checked_types, codec::as::binary{checked_types_bytes_max});
-  if (!final_part(f, !m.served_types.empty())) {
+  if (!final_part(f, !m.served_types.empty() || m.sdk_level != 0)) {
     return f.require(!m.checked_types.empty(), "checked_types: must be left out if it is empty");
   }
   f("served_types", m.served_types, codec::as::binary{served_types_bytes_max});
-  f.require(!m.served_types.empty(), "served_types: must be left out if it is empty");
+  if (!final_part(f, m.sdk_level != 0)) {
+    return f.require(!m.served_types.empty(), "served_types: must be left out if it is empty");
+  }
+  f("sdk_level", m.sdk_level);
+  f.require(m.sdk_level != 0, "sdk_level: must be left out if it is 0");
 }
 
 void fields(auto& f, codec::is<take_reply> auto& m) {

@@ -75,6 +75,8 @@ struct take_request {
   std::string checked_types{};
   /// From level 5: the only types whose work it takes, between commas. Empty for all.
   std::string served_types{};
+  /// From level 7: the highest level whose runs its SDK can replay. 0 if it does not say.
+  std::uint32_t sdk_level = 0;
 };
 
 struct take_reply {

@@ -19,7 +19,8 @@ namespace troupe::durable {
 
 namespace {
 
-constexpr std::string_view stop_rule_text = "a workflow with cancellation_rule::stop";
+/// Of the arguments that one `retry` sends again for dropped effects. A handler may write 4 MiB.
+constexpr std::size_t redone_bytes_max = std::size_t{1} << 20U;
 
 }  // namespace
 
@@ -35,28 +36,38 @@ journal_form cpp_run::new_form() const {
 
 // ---- starting ----------------------------------------------------------------------------------
 
-bool cpp_run::has_stop_rule() const {
-  return handler_in(backend_.active_schema(), store_.definition.name, stop_rule_name) != nullptr;
+bool cpp_run::declares(std::string_view rule_name) const {
+  return handler_in(backend_.active_schema(), store_.definition.name, rule_name) != nullptr;
+}
+
+std::string cpp_run::problem_of_rule() const {
+  using codec::feature;
+  if (!backend_.supports(feature::strict_runs) && declares(strict_rule_name)) {
+    return needs_level_message(feature::strict_runs, "a workflow with cancellation_rule::strict");
+  }
+  if (backend_.supports(feature::stop_rule) || !declares(stop_rule_name)) return {};
+  return needs_level_message(feature::stop_rule, "a workflow with cancellation_rule::stop");
 }
 
 void cpp_run::record_options() {
-  if (has_stop_rule()) journal_.append({.kind = record_kind::options, .value = stop_options});
+  if (declares(strict_rule_name)) journal_.header().mark(run_mark::strict);
+  if (is_strict() || declares(stop_rule_name)) {
+    journal_.append({.kind = record_kind::options, .value = stop_options});
+  }
 }
 
 encoded_outcome cpp_run::start_with(std::string_view input, const run_parent& parent,
-                                    const first_signal& first, bool reuses_key) {
+                                    const first_signal& first, bool reuses_key, child_bond bond) {
   if (parent.id != 0 && input.empty()) return reject(name().append(child_is_gone));
-  if (state_.phase.empty() && !backend_.supports(codec::feature::stop_rule) && has_stop_rule()) {
-    return reject(needs_level_message(codec::feature::stop_rule, stop_rule_text));
+  if (state_.phase.empty() || (reuses_key && !is_unfinished())) {
+    if (auto problem = problem_of_rule(); !problem.empty()) return reject(std::move(problem));
   }
-  return start(input, codec::checksum64(input), parent, first, reuses_key);
+  return start(input, codec::checksum64(input), parent, first, reuses_key, bond);
 }
 
 /// The first pass is left to the timer, so that a loop of restarts does not block the shard.
 void cpp_run::begin_again(std::string_view input, bool keeps_cancellation) {
-  if (!backend_.supports(codec::feature::stop_rule) && has_stop_rule()) {
-    return become_stuck(needs_level_message(codec::feature::stop_rule, stop_rule_text));
-  }
+  if (auto problem = problem_of_rule(); !problem.empty()) return become_stuck(std::move(problem));
   keep_earlier_steps(store_);
   if (!restart(input, keeps_cancellation)) return;
   record_options();
@@ -90,6 +101,14 @@ void cpp_run::conclude(const replay& pass, pass_result result) {
     store_progress(backend_, pass.progress_value());
   }
   header.awaited = std::move(result.awaited);
+  const bool has_returned = result.how == end::completed || result.how == end::restarted;
+  if (has_returned && undo_if_work_is_lost()) return;
+  if (!result.has_diverged && pass.has_begun_undoing()) note_undoing();
+  if (backend_.supports(codec::feature::strict_runs)) {
+    header.mark(run_mark::undone, pass.has_undone());
+    header.mark(run_mark::has_undo,
+                is_strict() && result.how == end::completed && pass.has_undo_steps());
+  }
   switch (result.how) {
     case end::waiting:
       if (backend_.supports(codec::feature::run_endings)) show_error(pass.error_while_undoing());
@@ -213,12 +232,38 @@ void cpp_run::continue_run(bool undoes) {
   conclude(*pass, std::move(result));
 }
 
-bool cpp_run::repeat_failed_steps() {
+/// Only a stop ends an effect without an attempt. A strict run's failure also stops the others.
+std::vector<step_number> cpp_run::dropped_steps(std::size_t count_max) {
+  std::vector<step_number> numbers;
+  const auto& header = journal_.header();
+  if (header.has(run_mark::undoing) || journal_.cancellation().number != 0) return numbers;
+  for (step_number number = 1; number <= journal_.totals().steps; ++number) {
+    const auto& step = journal_.step(number);
+    if (step.request.kind != step_kind::effect || !step.is_repeatable(false)) continue;
+    const bool was_retrying = is_strict() && step.ended.time_ms >= header.ended_ms &&
+                              !step.has(record_flag::at_most_once | record_flag::at_retry_limit);
+    if ((step.has_never_run() || was_retrying) && numbers.size() < count_max)
+      numbers.push_back(number);
+  }
+  return numbers;
+}
+
+/// The timer continues a run that awaits nothing.
+void cpp_run::replay_to_undo() {
+  journal_.append({.kind = record_kind::resume, .flags = record_flag::undoes});
+}
+
+bool cpp_run::repeat_failed_steps(const std::vector<step_number>& dropped) {
   std::optional<replay> pass(store_);
   const auto steps = journal_.totals().steps;
   if (pass->run().how != pass_result::end::failed || journal_.totals().steps != steps ||
       !pass->repeat_steps(pass->steps_to_repair(true), true)) {
     return false;
+  }
+  for (std::size_t bytes = 0; const auto number : dropped) {
+    if (journal_.step(number).state == step_state::pending || bytes > redone_bytes_max) continue;
+    if (journal_.step(number).request.limit == 0) bytes += journal_.arguments_of(number).size();
+    store_.repeat_step(number, false);
   }
   journal_.header().parent.id = next_parent_id_;
   set_phase(run_phase::running);
@@ -250,8 +295,9 @@ encoded_outcome cpp_run::respond(const handler_input& response) {
     const bool was_wait = end_earlier_step(store_, response.request_id);
     if (response.failure.code != error_code::ok && !was_wait) {
       end_earlier_child(backend_, std::to_string(response.request_id));  // it has not started
-      report_late_failure(response.failure.message);
+      report_late_failure(response.failure.message, false);
     }
+    return save_if_marked();
   }
   if (number == 0) return unchanged();
   const auto kind = journal_.step(number).request.kind;
@@ -296,6 +342,7 @@ std::uint32_t cpp_run::flags_of_failure(step_number number, const handler_input&
   if (!backend_.supports(codec::feature::run_endings)) return flags;
   if (response.failure.code == error_code::too_large) flags |= record_flag::unstorable;
   if (facts.has_not_begun && !step.was_uncertain) flags |= record_flag::not_begun;
+  if (facts.is_at_retry_limit && is_strict()) flags |= record_flag::at_retry_limit;
   return flags;
 }
 
@@ -357,7 +404,9 @@ void cpp_run::end_retry_delay(step_number number) {
 }
 
 bool cpp_run::review_earlier_effects() {
-  return stop_earlier_effects(store_, store_.is_stopping() || is_cancelled_after_end());
+  const bool stops = store_.is_stopping() || is_cancelled_after_end() || stops_everything();
+  if (stops && is_strict() && has_earlier_effects()) journal_.header().mark(run_mark::lost_work);
+  return stop_earlier_effects(store_, stops);
 }
 
 bool cpp_run::has_earlier_effects() const {
@@ -409,32 +458,64 @@ encoded_outcome cpp_run::take_permit(const child_message& grant) {
 
 encoded_outcome cpp_run::end_child(const child_message& ended) {
   if (ended.parent_type == limit_type) return take_permit(ended);
+  const auto* const sender = backend_.sender();
+  const actor_address from = sender == nullptr ? actor_address{} : *sender;
+  const child_link child{from.type, from.key, std::to_string(ended.id)};
+  const bool is_known = has_step(ended.id);
+  if (ended.parent_key == settled_word) return note_child_settled(child, is_known);
   const auto number = find_pending(ended.id);
-  if (!has_step(ended.id) && !end_earlier_child(backend_, std::to_string(ended.id)) &&
-      ended.is_failed) {
-    report_late_failure(ended.payload.view());
+  if (number == 0 && is_known) return unchanged();
+  const auto marks = marks_in(ended.parent_key);
+  const auto flags = note_child_end(child, marks, number);
+  if (number == 0) {
+    if ((marks & run_mark::busy) != 0) return unchanged();
+    if (!end_earlier_child(backend_, child.id) && ended.is_failed) {
+      report_late_failure(ended.payload.view(), true);
+    }
+    return save_if_marked();
   }
-  if (number == 0) return unchanged();
+  // An undone child fails with the cancellation, which is the success of the step that undoes it.
+  if (undoes_child(journal_.step(number).request) &&
+      (!ended.is_failed || ended.payload.view() == cancelled_error)) {
+    return end_step(number, step_state::completed, {}, flags);
+  }
   return end_step(number, ended.is_failed ? step_state::failed : step_state::completed,
-                  ended.payload.view());
+                  ended.payload.view(), flags);
+}
+
+encoded_outcome cpp_run::undo_for_parent(const child_message& parent, std::uint64_t request_id) {
+  if (has_parent(parent)) return undo_for(request_id, {});
+  // A deleted child has nothing to undo.
+  store_.send_to_run(parent.parent_type, parent.parent_key, child_ended_name, {.id = request_id});
+  return unchanged();
 }
 
 std::string cpp_run::id_of_child(step_number number) {
   return std::to_string(journal_.step(number).id);
 }
 
-void cpp_run::send_stop(const child_link& child, bool terminates) {
+void cpp_run::send_order(const child_link& child, parent_order order) {
   store_.send_to_run(child.type, child.key, cancel_child_name,
-                     {.id = std::stoull(child.id), .is_failed = terminates});
+                     {.id = std::stoull(child.id),
+                      .parent_key = std::string(order == parent_order::release ? release_word : ""),
+                      .is_failed = order == parent_order::terminate});
 }
 
 void cpp_run::report_to_parent() {
   const auto& parent = journal_.header().parent;
   const bool is_failed = state_.phase == run_phase::failed;
   auto payload = is_failed ? state_.error : std::string(journal_.result());
-  store_.send_to_run(
-      parent.type, parent.key, child_ended_name,
-      {.id = parent.id, .is_failed = is_failed, .payload = raft::bytes(std::move(payload))});
+  store_.send_to_run(parent.type, parent.key, child_ended_name,
+                     {.id = parent.id,
+                      .parent_key = reported_marks() == 0 ? "" : std::to_string(reported_marks()),
+                      .is_failed = is_failed,
+                      .payload = raft::bytes(std::move(payload))});
+}
+
+void cpp_run::report_settled() {
+  const auto& parent = journal_.header().parent;
+  store_.send_to_run(parent.type, parent.key, child_ended_name,
+                     {.id = parent.id, .parent_key = std::string(settled_word)});
 }
 
 /// An operator may have deleted a child or a limit, or purged its message.

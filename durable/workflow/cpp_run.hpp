@@ -12,11 +12,14 @@ class cpp_run final : public run_engine {
   explicit cpp_run(run_store& store);
 
   [[nodiscard]] bool is_child_of(std::uint64_t id) const {
-    return is_unfinished() && journal_.header().parent.id == id;
+    return !state_.phase.empty() && journal_.header().parent.id == id;
   }
   [[nodiscard]] bool has_parent(const child_message& parent) const;
   encoded_outcome start_with(std::string_view input, const run_parent& parent,
-                             const first_signal& first, bool reuses_key);
+                             const first_signal& first, bool reuses_key,
+                             child_bond bond = child_bond::ordinary);
+  /// For the request of undo_child_name.
+  encoded_outcome undo_for_parent(const child_message& parent, std::uint64_t request_id);
   /// The parent has repeated its step with this request, so it has not acted on the failure.
   encoded_outcome retry_for(std::uint64_t request_id);
   /// The response to a call, an effect or the start of a child.
@@ -33,12 +36,14 @@ class cpp_run final : public run_engine {
   [[nodiscard]] bool can_undo() const override;
   [[nodiscard]] std::vector<step_number> steps_to_repair() override;
   void set_paused(bool is_paused) override;
-  bool repeat_failed_steps() override;
+  bool repeat_failed_steps(const std::vector<step_number>& dropped) override;
+  [[nodiscard]] std::vector<step_number> dropped_steps(std::size_t count_max) override;
+  void replay_to_undo() override;
   [[nodiscard]] std::optional<std::int64_t> next_work_ms() override;
   void do_timed_work() override;
   void set_timer(std::optional<std::int64_t> due_ms) override;
   [[nodiscard]] std::string id_of_child(step_number number) override;
-  void send_stop(const child_link& child, bool terminates) override;
+  void send_order(const child_link& child, parent_order order) override;
   [[nodiscard]] bool follows_stop_rule() override;
   [[nodiscard]] bool has_begun(step_number number) override;
   void end_retries(step_number number) override;
@@ -48,6 +53,7 @@ class cpp_run final : public run_engine {
   bool review_earlier_effects() override;
   [[nodiscard]] bool has_earlier_effects() const override;
   void report_to_parent() override;
+  void report_settled() override;
 
   /// The pending step with this ID, or 0.
   [[nodiscard]] step_number find_pending(std::uint64_t id);
@@ -56,8 +62,10 @@ class cpp_run final : public run_engine {
   encoded_outcome take_permit(const child_message& grant);
   /// Whether a cancellation allows the step no further attempt.
   [[nodiscard]] bool is_stopped(step_number number);
-  /// Whether the active version has cancellation_rule::stop.
-  [[nodiscard]] bool has_stop_rule() const;
+  /// Whether the active version has stop_rule_name or strict_rule_name.
+  [[nodiscard]] bool declares(std::string_view rule_name) const;
+  /// Why the cluster's level does not allow the declared rule; empty if it does.
+  [[nodiscard]] std::string problem_of_rule() const;
   void record_options();
   void begin_again(std::string_view input, bool keeps_cancellation);
   /// For steps that the function has not waited for.

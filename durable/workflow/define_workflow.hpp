@@ -123,8 +123,12 @@ actor_definition define_workflow([[maybe_unused]] cancellation_rule rule_of_app)
     define_internal_handler<W, child_message, &handle_start_child>(actor, start_child_name);
     define_internal_handler<W, child_message, &handle_cancel_child>(actor, cancel_child_name);
     define_internal_handler<W, child_message, &handle_child_ended>(actor, child_ended_name);
-    if (cancellation_rule_of<W>(rule_of_app) == cancellation_rule::stop) {
+    const auto rule = cancellation_rule_of<W>(rule_of_app);
+    if (rule != cancellation_rule::interrupt) {
       define_internal_handler<W, void, &handle_wake>(actor, stop_rule_name);
+    }
+    if (rule == cancellation_rule::strict) {
+      define_internal_handler<W, void, &handle_wake>(actor, strict_rule_name);
     }
   }
   return actor;

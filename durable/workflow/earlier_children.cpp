@@ -38,11 +38,13 @@ bool end_earlier_child(context_backend& backend, std::string_view id) {
   return false;
 }
 
-bool stop_earlier_children(context_backend& backend, bool terminates,
+bool stop_earlier_children(context_backend& backend, child_reach reach,
                            const std::function<void(const child_link&)>& stop) {
   if (!backend.supports(codec::feature::run_endings)) return false;
   std::vector<std::pair<std::string, std::string>> rows;
-  const std::string from(1, terminates ? cancelled_child : unshielded_child);
+  const bool terminates = reach == child_reach::all;
+  const auto uncancelled = reach == child_reach::unshielded ? unshielded_child : shielded_child;
+  const std::string from(1, terminates ? cancelled_child : uncancelled);
   backend.scan_rows(earlier_children_table, from, [&](std::string_view key, std::string_view run) {
     rows.emplace_back(key, run);
     return rows.size() < stopped_children_max;

@@ -22,6 +22,8 @@ awaited_step identify_step(step_number number, const journal_step& recorded) {
   shown.number = number;
   shown.kind = name_of(request.kind);
   shown.name = request.name;
+  if (undoes_child(request)) shown.name = "undo";
+  if (detaches_child(request)) shown.name = "start";
   if (!request.type.empty()) shown.target.append(request.type).append("/").append(request.key);
   const bool is_pausing =
       recorded.state == step_state::pending && recorded.stage == effect_stage::pausing;
@@ -104,6 +106,11 @@ class step_lister {
       return {&effect->second.request, &effect->second.result};
     }
     if (awaits_other_run(request)) return {nullptr, result_type_of(schema_, request.type)};
+    if (undoes_child(request)) return {};
+    if (detaches_child(request)) {
+      const auto* const start = handler_in(schema_, request.type, "start");
+      return {start == nullptr ? nullptr : &start->message, nullptr};
+    }
     const bool is_signal = request.kind == step_kind::signal;
     const bool is_child = request.kind == step_kind::child;
     const auto* const handler =
@@ -187,6 +194,7 @@ run_summary summary_of(const run_state& state, journal& recorded,
   summary.cancel_requested = recorded.cancellation().number != 0;
   summary.started_ms = header.started_ms;
   if (run_phase::is_final(state.phase)) summary.ended_ms = header.ended_ms;
+  summary.undone = summary.ended_ms && header.has(run_mark::undone);
   summary.steps = recorded.totals().steps;
   summary.queued_signals = static_cast<std::uint32_t>(
       std::ranges::count(recorded.signals(), false, &journal_signal::is_taken));

@@ -17,7 +17,8 @@ constexpr std::size_t record_overhead_bytes = 64;
 constexpr char arguments_row = 'a';
 constexpr auto result_flags = record_flag::threw | record_flag::may_have_run |
                               record_flag::at_most_once | record_flag::unstorable |
-                              record_flag::not_begun;
+                              record_flag::not_begun | record_flag::undone | record_flag::held |
+                              record_flag::at_retry_limit;
 
 std::string check_of(std::string_view arguments) {
   return std::to_string(codec::checksum64(arguments));
@@ -128,6 +129,10 @@ std::string_view journal::payload_of(step_number number) {
 
 std::string_view journal::payload_of(const journal_signal& signal) {
   return form_ == journal_form::indexed ? record_at(signal.place).value : signal.payload;
+}
+
+std::uint32_t journal::flags_of(const journal_signal& signal) {
+  return form_ == journal_form::indexed ? record_at(signal.place).flags : signal.flags;
 }
 
 const journal_signal* journal::first_queued(std::string_view name) const {
@@ -258,7 +263,8 @@ void journal::apply(const run_record& record, record_place place) {
       return;
     }
     case record_kind::signal:
-      signals_.push_back({record.name, record.value, now, record.value.size(), place});
+      signals_.push_back(
+          {record.name, record.value, now, record.value.size(), place, false, record.flags});
       return;
     case record_kind::take: {
       const auto index = std::min<std::uint64_t>(record.number - 1, signals_.size());
@@ -318,6 +324,8 @@ void journal::apply(const run_record& record, record_place place) {
     case record_kind::resume:
       totals_.resumes.push_back(
           {totals_.steps, record.number, record.ms, now.time_ms, record.has(record_flag::undoes)});
+      result_ = {};  // of a completed run that its owner undoes
+      totals_.result_at = {};
       return;
     case record_kind::end:
       if (record.how == as_how(run_ending::stuck)) {

@@ -144,6 +144,7 @@ struct journal_signal {
   std::size_t bytes = 0;
   record_place place{};
   bool is_taken = false;
+  std::uint32_t flags = 0;  ///< see journal::flags_of()
 };
 
 /// The signals of one name that actors have sent while the journal's queue was full. They are the
@@ -163,6 +164,23 @@ struct run_parent {
   std::string_view tag{};  ///< of its request, in a worker app
 };
 
+/// What a run keeps across restarts, from level 7. The values are stored: never change them.
+namespace run_mark {
+inline constexpr std::uint32_t strict = 1;  ///< it has that cancellation rule
+inline constexpr std::uint32_t owned = 2;   ///< its parent has it, and may want it undone
+/// It has completed, and is kept until its owner releases it or asks for it to be undone.
+inline constexpr std::uint32_t held = 4;
+/// It is held, and its owner waits to learn that nothing runs in it or below it any more.
+inline constexpr std::uint32_t busy = 8;
+inline constexpr std::uint32_t undone = 16;    ///< it has ended after undoing its steps
+inline constexpr std::uint32_t has_undo = 32;  ///< it has completed with undo steps
+inline constexpr std::uint32_t undoing = 64;
+inline constexpr std::uint32_t lost_work = 128;  ///< it has cancelled a child or an earlier effect
+inline constexpr std::uint32_t must_undo = 256;  ///< the engine has overruled its function's end
+inline constexpr std::uint32_t next_run = 512;   ///< it has left a signal that starts the next run
+inline constexpr std::uint32_t needs_sdk_7 = 1024;
+}  // namespace run_mark
+
 /// The part that changes in place.
 struct journal_header {
   std::uint64_t seed_high = 0;  ///< of random numbers and the keys of effects
@@ -179,6 +197,14 @@ struct journal_header {
   step_number review_from = 0;  ///< see run_engine::review_steps(); 0 if it has finished
   bool is_deleted = false;      ///< once that has finished
   std::vector<waiting_signals> waiting{};
+  // From format 3.
+  std::uint32_t marks = 0;  ///< see run_mark
+
+  /// Whether it has any of these marks.
+  [[nodiscard]] bool has(std::uint32_t wanted) const { return (marks & wanted) != 0; }
+  void mark(std::uint32_t changed, bool is_set = true) {
+    marks = is_set ? marks | changed : marks & ~changed;
+  }
 };
 
 /// Where a C++ function was stuck, and when it was resumed.
@@ -254,6 +280,7 @@ class journal {
   /// An indexed journal has only those that no step has taken.
   [[nodiscard]] const std::vector<journal_signal>& signals() const { return signals_; }
   [[nodiscard]] std::string_view payload_of(const journal_signal& signal);
+  [[nodiscard]] std::uint32_t flags_of(const journal_signal& signal);
   /// The oldest signal of that name that no step has taken, or null.
   [[nodiscard]] const journal_signal* first_queued(std::string_view name) const;
 

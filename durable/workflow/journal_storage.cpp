@@ -189,8 +189,9 @@ void journal::header_fields(auto& f) {
 void journal::load(std::string_view stored) {
   codec::field_reader in(stored);
   const auto format = in.integer("format");
-  if (format != 1 && format != 2) in.fail("format", "is unknown");
+  if (format < 1 || format > 3) in.fail("format", "is unknown");
   common_header_fields(in, header_);
+  if (format == 3) in("marks", header_.marks);
   if (format == 1) {
     input_ = in.binary("input");
     result_ = in.binary("result");
@@ -225,8 +226,10 @@ std::string journal::save() {
   const bool is_single = form_ == journal_form::single_field;
   if (!is_single) write_rows();
   codec::field_writer out(256 + tail_bytes_);
-  out.integer(is_single ? 1 : 2);
+  const bool has_marks = !is_single && header_.marks != 0;
+  out.integer(is_single ? 1 : has_marks ? 3 : 2);
   common_header_fields(out, header_);
+  if (has_marks) out("marks", header_.marks);
   if (is_single) {
     out.binary(input_);
     out.binary(result_);

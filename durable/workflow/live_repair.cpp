@@ -60,6 +60,18 @@ std::vector<step_number> live_run::steps_to_repair() {
   return numbers;
 }
 
+void live_run::record_repeat(step_number number) {
+  live_.unanswered.erase(number);
+  live_.undelivered.erase(number);
+  const auto state = journal_.step(number).state;
+  tell({.kind = record_kind::repeat,
+        .flags = state == step_state::failed ? record_flag::new_key : 0,
+        .step = number});
+  if (state == step_state::uncertain && backend_.supports(codec::feature::run_endings)) {
+    journal_.change_step(number).flags |= record_flag::may_have_run;  // see has_begun()
+  }
+}
+
 bool live_run::repeat_steps(const std::vector<step_number>& numbers, bool is_retry) {
   std::size_t bytes = 0;
   bool has_repeated = false;
@@ -67,17 +79,9 @@ bool live_run::repeat_steps(const std::vector<step_number>& numbers, bool is_ret
     const auto& step = journal_.step(number);
     if (!step.is_repeatable(is_retry) || bytes > repeated_bytes_max) continue;
     if (step.request.kind != step_kind::effect) bytes += journal_.arguments_of(number).size();
-    live_.unanswered.erase(number);
-    live_.undelivered.erase(number);
     const bool retries_child =
         backend_.supports(codec::feature::step_repair) && may_have_started_child(journal_, number);
-    const bool keeps_key = step.state != step_state::failed;
-    tell({.kind = record_kind::repeat,
-          .flags = keeps_key ? 0 : record_flag::new_key,
-          .step = number});
-    if (keeps_key && backend_.supports(codec::feature::run_endings)) {
-      journal_.change_step(number).flags |= record_flag::may_have_run;  // see has_begun()
-    }
+    record_repeat(number);
     dispatch(number, retries_child);
     has_repeated = true;
   }
@@ -122,13 +126,43 @@ bool live_run::repeat_caught_steps(std::string_view why) {
   return true;
 }
 
-bool live_run::repeat_failed_steps() {
+/// The worker names those that it has abandoned itself, because they had undo steps.
+std::vector<step_number> live_run::dropped_steps(std::size_t count_max) {
+  auto numbers = live_.undelivered.first(count_max);
+  std::erase_if(numbers, [&](step_number number) {
+    if (journal_.step(number).request.kind != step_kind::effect) return true;
+    const auto why = journal_.payload_of(number);
+    return why != dropped_before_start && why != dropped_before_retry;
+  });
+  for (const auto number : live_.named_steps.first(repeated_steps_max)) {
+    if (number > journal_.totals().steps) break;
+    const auto& step = journal_.step(number);
+    if (step.request.kind == step_kind::effect && step.state == step_state::abandoned) {
+      numbers.push_back(number);
+    }
+  }
+  return numbers;
+}
+
+bool live_run::repeat_failed_steps(const std::vector<step_number>& dropped) {
   const auto numbers = steps_to_repair();
   journal_.header().parent.id = next_parent_id_;
   set_phase(run_phase::running);
   if (!repeat_steps(numbers, true)) return false;
+  for (const auto number : dropped) {
+    if (journal_.step(number).state == step_state::pending) continue;
+    record_repeat(number);
+    if (journal_.step(number).limit == 0) dispatch(number);
+  }
+  if (!dropped.empty()) review_steps();  // asks for their permits, in batches
   replay_again();
   return true;
+}
+
+void live_run::replay_to_undo() {
+  tell({.kind = record_kind::resume, .flags = record_flag::undoes});
+  if (live_.running.empty()) remove_owner();
+  change_.has_progress = true;
 }
 
 }  // namespace troupe::durable

@@ -10,6 +10,7 @@
 #include "durable/api/define_actor.hpp"
 #include "durable/encoding/start_signal.hpp"
 #include "durable/protocol_fields.hpp"
+#include "durable/workflow/held_children.hpp"
 #include "durable/workflow/held_runs.hpp"
 #include "durable/workflow/inspection.hpp"
 #include "durable/workflow/permits.hpp"
@@ -69,8 +70,15 @@ namespace {
 
 /// The note of a request that retries a failed child, and never starts one.
 constexpr std::string_view retry_tag = "retry";
-/// Follows the tag of a request whose child may replace a finished run.
-constexpr char key_reuse_mark = '+';
+/// The `number` in the note of a request for undo_child_name. Its tag is that of the child's step.
+constexpr std::uint32_t undo_note_number = 1;
+
+/// The tags of an SDK's own engine may have any character.
+marked_name marks_of_tag(std::string_view tag) {
+  marked_name found(tag.starts_with(live_prefix) ? tag : std::string_view());
+  if (found.name.empty()) found.name = tag;
+  return found;
+}
 
 void count_down(std::uint32_t& count) {
   if (count > 0) --count;
@@ -96,12 +104,17 @@ run_queue live_run::queue() const {
   if (!live_.running.empty()) return attempts_queue;
   if (journal_.totals().is_terminated) return no_queue;
   if (state_.phase == run_phase::stuck) {
-    return live_.needs_own_version ? queue_of_version(state_.version, true) : no_queue;
+    return live_.needs_own_version ? queue_for(state_.version, true) : no_queue;
   }
-  if (live_.is_held) return queue_of_version(needed_version(), false) | held_queue_bit;
+  if (live_.is_held) return queue_for(needed_version(), false) | held_queue_bit;
   const bool has_work = live_.ready > 0 || live_.has_declined ||
                         (live_.has_news && state_.phase == run_phase::running);
-  return has_work ? queue_of_version(needed_version(), false) : no_queue;
+  return has_work ? queue_for(needed_version(), false) : no_queue;
+}
+
+run_queue live_run::queue_for(std::uint32_t version, bool is_exclusive) const {
+  const bool needs_sdk_7 = journal_.header().has(run_mark::strict | run_mark::needs_sdk_7);
+  return queue_of_version(version, is_exclusive) | (needs_sdk_7 ? sdk_7_queue_bit : 0);
 }
 
 std::uint32_t live_run::needed_version() const {
@@ -276,26 +289,28 @@ encoded_outcome live_run::handle(const work_item& item, std::uint64_t input_hash
 
 encoded_outcome live_run::start_as_child(const work_item& request, std::uint64_t input_hash) {
   if (request.kind != work_kind::request) return reject(request.name + " must be a request");
-  responds_later_ = true;
-  const auto& parent = journal_.header().parent;
-  std::string_view tag = request.tag;
-  const bool reuses_key = tag.starts_with(live_prefix) && tag.ends_with(key_reuse_mark);
-  if (reuses_key) tag.remove_suffix(1);
+  const auto tag = marks_of_tag(request.tag);
+  responds_later_ = tag.bond() != child_bond::detached;
   // The parent has repeated this step, so it has not acted on the failure.
-  if (state_.phase == run_phase::failed && parent.tag == tag &&
-      parent.type == request.sender.type && parent.key == request.sender.key) {
+  if (state_.phase == run_phase::failed && has_parent(request.sender, tag.name)) {
     return retry_for(request);
   }
   return start(request.payload, input_hash,
-               {request.id, request.sender.type, request.sender.key, tag}, {}, reuses_key);
+               {request.id, request.sender.type, request.sender.key, tag.name}, {},
+               tag.has(start_mark::reuses_key), tag.bond());
+}
+
+bool live_run::has_parent(const actor_address& sender, std::string_view tag) const {
+  const auto& parent = journal_.header().parent;
+  return parent.tag == tag && parent.type == sender.type && parent.key == sender.key;
 }
 
 bool live_run::may_be_replaced_by(const work_item& item) const {
   if (!run_phase::is_final(state_.phase)) return false;
   if (item.name != live_child_name) return is_start_again(item.name);
   // With its own parent's tag, the request retries this run.
-  return item.tag.starts_with(live_prefix) && item.tag.ends_with(key_reuse_mark) &&
-         item.tag != std::string(journal_.header().parent.tag) + key_reuse_mark;
+  const auto tag = marks_of_tag(item.tag);
+  return tag.has(start_mark::reuses_key) && tag.name != journal_.header().parent.tag;
 }
 
 encoded_outcome live_run::retry_for(const work_item& request) {
@@ -306,9 +321,13 @@ encoded_outcome live_run::retry_for(const work_item& request) {
 
 encoded_outcome live_run::report_again(const work_item& request) {
   const bool retries = request.payload == encode_value(run_note{std::string(retry_tag)});
+  if (const auto note = decode_value<run_note>(request.payload);
+      note && note->number == undo_note_number && backend_.supports(codec::feature::strict_runs)) {
+    responds_later_ = has_parent(request.sender, note->tag);  // a deleted child has nothing to undo
+    return responds_later_ ? undo_for(request.id, request.tag) : unchanged();
+  }
   auto& parent = journal_.header().parent;
-  if (!run_phase::is_final(state_.phase) || parent.tag != request.tag ||
-      parent.type != request.sender.type || parent.key != request.sender.key) {
+  if (!run_phase::is_final(state_.phase) || !has_parent(request.sender, request.tag)) {
     if (retries) return reject(name().append(child_is_gone));
     return reject("an operator purged the result of " + name() + ", which no longer exists");
   }
@@ -352,29 +371,46 @@ encoded_outcome live_run::handle_note(const work_item& item) {
     live_.offered.erase(number) ? accept_offer(number) : make_ready(number);
     return save();
   }
-  const auto& parent = journal_.header().parent;
-  if (!is_unfinished() || parent.id == 0 || parent.tag != note.tag ||
-      parent.type != item.sender.type || parent.key != item.sender.key) {
-    return unchanged();
+  if (item.name == live_settled_name) {
+    return note_child_settled({item.sender.type, item.sender.key, note.tag},
+                              note.tag.starts_with(tag_of(0)));
   }
-  return item.name == live_cancel_name ? cancel() : terminate(std::string(terminated_with_parent));
+  if (journal_.header().parent.id == 0 || !has_parent(item.sender, note.tag)) return unchanged();
+  if (item.name == live_release_name) return obey(parent_order::release);
+  return obey(item.name == live_cancel_name ? parent_order::cancel : parent_order::terminate);
 }
 
 encoded_outcome live_run::respond(const work_item& response) {
   const auto number = pending_step_of(response.tag);
-  if (std::string_view tag = response.tag; !tag.starts_with(tag_of(0))) {
-    if (tag.ends_with(key_reuse_mark)) tag.remove_suffix(1);
-    const bool is_expected = end_earlier_child(backend_, tag) || response.name == run_result_name;
+  const auto tag = marks_of_tag(response.tag);
+  const auto marks = tag.has(start_mark::report) ? marks_in(tag.marks.substr(1)) : 0;
+  const auto flags = note_child_end(
+      {response.sender.type, response.sender.key, std::string(tag.name)}, marks, number);
+  if (!tag.name.starts_with(tag_of(0)) && (marks & run_mark::busy) == 0) {
+    const bool is_expected =
+        end_earlier_child(backend_, tag.name) || response.name == run_result_name;
     if (response.failure.code != error_code::ok && !is_expected) {
-      report_late_failure(response.failure.message);
+      report_late_failure(response.failure.message, response.name == live_child_name);
     }
+    return save_if_marked();
   }
   if (number == 0) return unchanged();
-  const auto kind = journal_.step(number).request.kind;
+  const auto request = journal_.step(number).request;
+  const auto kind = request.kind;
   if (kind != step_kind::call && kind != step_kind::child) return unchanged();
   const auto code = response.failure.code;
   if (kind == step_kind::child && code == error_code::outcome_unknown) {
     journal_.change_step(number).stage = effect_stage::parked;
+    return save();
+  }
+  // An undone child fails with the cancellation, which is the success of the step that undoes it.
+  const bool has_undone = undoes_child(request) &&
+                          (code == error_code::ok || response.failure.message == cancelled_error);
+  if (has_undone || (detaches_child(request) && code == error_code::ok)) {
+    end_step({.kind = record_kind::result,
+              .flags = flags,
+              .step = number,
+              .how = as_how(step_state::completed)});
     return save();
   }
   const auto how = code == error_code::ok                ? step_state::completed
@@ -382,7 +418,7 @@ encoded_outcome live_run::respond(const work_item& response) {
                                                          : step_state::failed;
   // With the handler, whose result type a worker needs.
   end_step({.kind = record_kind::result,
-            .flags = response.has_thrown() ? record_flag::threw : 0,
+            .flags = flags | (response.has_thrown() ? record_flag::threw : 0),
             .step = number,
             .how = as_how(how),
             .name = response.name,
@@ -394,13 +430,24 @@ encoded_outcome live_run::respond(const work_item& response) {
 void live_run::report_to_parent() {
   const auto& parent = journal_.header().parent;
   const bool is_failed = state_.phase == run_phase::failed;
+  std::string tag(parent.tag);
+  if (reported_marks() != 0 && tag.starts_with(live_prefix)) {
+    tag += start_mark::report + std::to_string(reported_marks());
+  }
   shard_.respond({.kind = work_kind::response,
                   .id = parent.id,
                   .actor = {std::string(parent.type), std::string(parent.key)},
                   .name = std::string(live_child_name),
                   .payload = is_failed ? "" : std::string(journal_.result()),
                   .failure = is_failed ? error{error_code::refused, state_.error, {}} : error{},
-                  .tag = std::string(parent.tag)});
+                  .tag = std::move(tag)});
+}
+
+void live_run::report_settled() {
+  const auto& parent = journal_.header().parent;
+  shard_.perform({.to = {std::string(parent.type), std::string(parent.key)},
+                  .name = std::string(live_settled_name),
+                  .payload = encode_value(run_note{std::string(parent.tag)})});
 }
 
 void live_run::set_timer(std::optional<std::int64_t> due_ms) {
@@ -439,21 +486,41 @@ void live_run::dispatch(step_number number, bool retries_child) {
     ++live_.ready;
   } else if (kind == step_kind::effect) {
     arm(number);
+  } else if (kind == step_kind::child || detaches_child(step.request)) {
+    start_child(number, retries_child);
   } else {
-    const bool is_child = kind == step_kind::child;
-    const auto child_name = retries_child ? live_wake_name : live_child_name;
-    auto label = kind == step_kind::send ? "" : tag_of(number);
-    if (is_child && !retries_child && journal_.reuses_keys()) label += key_reuse_mark;
     shard_.perform({.kind = kind == step_kind::send ? action_kind::send : action_kind::request,
                     .to = {std::string(step.request.type), std::string(step.request.key)},
-                    .name = std::string(is_child ? child_name : step.request.name),
-                    .payload = retries_child ? encode_value(run_note{std::string(retry_tag)})
-                                             : std::string(journal_.arguments_of(number)),
-                    .label = std::move(label)});
-    const bool is_cancelled =
-        journal_.cancellation().number != 0 && !live_.is_cancellation_delivered;
-    if (is_child && is_cancelled && !step.has(record_flag::shielded)) stop_child(number, false);
+                    .name = std::string(step.request.name),
+                    .payload = std::string(journal_.arguments_of(number)),
+                    .label = kind == step_kind::send ? "" : tag_of(number)});
   }
+}
+
+void live_run::start_child(step_number number, bool retries_child) {
+  const auto& step = journal_.step(number);
+  const bool is_detached = detaches_child(step.request);
+  worker_action request{.kind = action_kind::request,
+                        .to = {std::string(step.request.type), std::string(step.request.key)},
+                        .name = std::string(live_wake_name),
+                        .label = tag_of(number)};
+  if (retries_child) {
+    request.payload = encode_value(run_note{std::string(retry_tag)});
+  } else if (undoes_child(step.request)) {
+    const auto child = tag_of(undone_step_in(journal_.arguments_of(number)));
+    forget_child(backend_, journal_.header(), child);
+    request.payload = encode_value(run_note{child, undo_note_number});
+  } else {
+    request.name = live_child_name;
+    request.payload = journal_.arguments_of(number);
+    if (is_detached || is_strict()) {
+      request.label += is_detached ? start_mark::detached : start_mark::owned;
+    }
+    if (journal_.reuses_keys()) request.label += start_mark::reuses_key;
+  }
+  shard_.perform(request);
+  const bool is_cancelled = journal_.cancellation().number != 0 && !live_.is_cancellation_delivered;
+  if (is_cancelled && !is_detached && !step.has(record_flag::shielded)) stop_child(number, false);
 }
 
 void live_run::set_step_timer(step_number number) {
@@ -526,13 +593,14 @@ void live_run::end_retries(step_number number) {
     return end_step({.kind = record_kind::result,
                      .step = number,
                      .how = as_how(step_state::uncertain),
-                     .value = "its run was cancelled after it had failed"});
+                     .value = is_cancelled_after_end() ? "its run was cancelled after it had failed"
+                                                       : dropped_before_retry});
   }
   stop_step(number);
   tell({.kind = record_kind::result,
         .step = number,
         .how = as_how(step_state::failed),
-        .value = "its run has failed before it began"});
+        .value = dropped_before_start});
   live_.undelivered.insert(number);  // one dead letter reports them all
 }
 
@@ -543,6 +611,7 @@ void live_run::forget_run() {
 
 /// An SDK records the rule before the first step.
 bool live_run::follows_stop_rule() {
+  if (is_strict()) return true;
   for (std::uint32_t index = 0; index <= journal_.last_segment(); ++index) {
     for (codec::field_reader in(journal_.segment(index)); in.bytes_left() > 0;) {
       const auto record = read_record(in);
@@ -554,9 +623,10 @@ bool live_run::follows_stop_rule() {
   return false;
 }
 
-void live_run::send_stop(const child_link& child, bool terminates) {
+void live_run::send_order(const child_link& child, parent_order order) {
+  const auto stop = order == parent_order::terminate ? live_terminate_name : live_cancel_name;
   shard_.perform({.to = {std::string(child.type), std::string(child.key)},
-                  .name = std::string(terminates ? live_terminate_name : live_cancel_name),
+                  .name = std::string(order == parent_order::release ? live_release_name : stop),
                   .payload = encode_value(run_note{child.id})});
 }
 

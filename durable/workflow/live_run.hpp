@@ -39,6 +39,11 @@ namespace troupe::durable {
 /// Of a run's sleeps and pauses. It is below the limit of an actor's timers.
 inline constexpr std::uint32_t step_timers_max = 9000;
 
+// The errors of the effects that a run's failure has ended, by which `retry` finds them.
+inline constexpr std::string_view dropped_before_start = "its run has failed before it began";
+inline constexpr std::string_view dropped_before_retry =
+    "its run has failed before its next attempt";
+
 /// How far a worker has read a journal.
 struct journal_position {
   std::uint32_t records = 0;
@@ -128,7 +133,7 @@ class live_run final : public run_engine {
   void do_timed_work() override;
   void set_timer(std::optional<std::int64_t> due_ms) override;
   [[nodiscard]] std::string id_of_child(step_number number) override { return tag_of(number); }
-  void send_stop(const child_link& child, bool terminates) override;
+  void send_order(const child_link& child, parent_order order) override;
   [[nodiscard]] bool follows_stop_rule() override;
   [[nodiscard]] bool has_begun(step_number number) override;
   void end_retries(step_number number) override;
@@ -137,10 +142,13 @@ class live_run final : public run_engine {
   void end_retry_delay(step_number number) override;
   void review_step(step_number number) override;
   void report_to_parent() override;
+  void report_settled() override;
   void before_saving() override;
   void before_destroying() override;
 
   [[nodiscard]] run_queue queue() const;
+  /// For a run that needs a worker of this version.
+  [[nodiscard]] run_queue queue_for(std::uint32_t version, bool is_exclusive) const;
   /// The oldest version whose workers may take the run.
   [[nodiscard]] std::uint32_t needed_version() const;
   [[nodiscard]] bool is_owned() const;
@@ -158,6 +166,8 @@ class live_run final : public run_engine {
 
   encoded_outcome start_as_child(const work_item& request, std::uint64_t input_hash);
   encoded_outcome report_again(const work_item& request);
+  [[nodiscard]] bool has_parent(const actor_address& sender, std::string_view tag) const;
+  void start_child(step_number number, bool retries_child);
   encoded_outcome handle_note(const work_item& item);
   encoded_outcome respond(const work_item& response);
   void dispatch(step_number number, bool retries_child = false);
@@ -172,7 +182,11 @@ class live_run final : public run_engine {
 
   // In live_repair.cpp.
   void continue_run(bool undoes) override;
-  bool repeat_failed_steps() override;
+  bool repeat_failed_steps(const std::vector<step_number>& dropped) override;
+  [[nodiscard]] std::vector<step_number> dropped_steps(std::size_t count_max) override;
+  void replay_to_undo() override;
+  /// Makes it pending again, without starting it.
+  void record_repeat(step_number number);
   [[nodiscard]] bool can_undo() const override { return live_.can_undo; }
   [[nodiscard]] std::vector<step_number> steps_to_repair() override;
   void note_named_steps(const run_record& end);
@@ -192,7 +206,7 @@ class live_run final : public run_engine {
   void note_returned_attempt(const run_record& record);
   void report_undelivered();
   void start_step(run_record record);
-  void check_step(const run_record& record) const;
+  void check_step(const run_record& record);
   [[nodiscard]] std::string reason_to_fail(const run_record& step);
   void record_progress(std::string_view value);
   void begin_undoing(const run_record& record);
@@ -206,6 +220,9 @@ class live_run final : public run_engine {
   void deliver_notice(const run_record& record);
   void require_room() const;
   bool yields_to_cancellation();
+  /// Whether the function's return or restart does not count.
+  bool is_overruled();
+  void check_undo_step(const run_record& record);
   void end(const run_record& record, std::uint32_t worker_version);
   void give_up(std::string why, std::uint32_t worker_version);
   void begin_again(std::string_view input);

@@ -15,7 +15,7 @@ struct live_status : run_summary {
   TROUPE_NAMED_FIELDS(live_status, "troupe_live_status", "phase", phase, "version", version,
                       "error", error, "cancel_requested", cancel_requested, "started_ms",
                       started_ms, "ended_ms", ended_ms, "steps", steps, "queued_signals",
-                      queued_signals, "waiting_for", waiting_for)
+                      queued_signals, "waiting_for", waiting_for, "troupe_undone", undone)
 };
 
 namespace {

@@ -19,6 +19,9 @@ inline constexpr std::string_view live_cancel_name = "troupe_run_cancel";
 inline constexpr std::string_view live_terminate_name = "troupe_run_terminate";
 inline constexpr std::string_view live_permit_name = "troupe_run_permit";
 inline constexpr std::string_view live_wake_name = "troupe_run_wake";
+// From level 7. These are in no schema.
+inline constexpr std::string_view live_release_name = "troupe_run_release";
+inline constexpr std::string_view live_settled_name = "troupe_run_settled";
 
 /// From level 6, the record with which a worker begins to undo a run travels as an event with this
 /// name, and is not stored.

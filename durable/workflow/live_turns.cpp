@@ -104,6 +104,9 @@ std::optional<live_run::next_turn> live_run::read_turn(std::string_view absent_w
       if (at.records == 0 && backend_.supports(codec::feature::run_endings)) {
         record.flags |= record_flag::level_6 | (is_unfinished() ? 0 : record_flag::has_ended);
       }
+      if (at.records == 0 && backend_.supports(codec::feature::strict_runs)) {
+        record.flags |= record_flag::level_7 | (is_strict() ? record_flag::strict : 0);
+      }
       const bool is_own = is_for_owner && at.records >= live_.records_before_owner &&
                           record.has(record_flag::by_worker);
       const bool is_sent = !is_own && record.kind != record_kind::end;
@@ -126,7 +129,7 @@ std::optional<live_run::next_turn> live_run::read_turn(std::string_view absent_w
                             .revision = is_for_owner ? live_.appends : 0,
                             .digest = live_.head},
                   .now_ms = now_ms},
-                 {queue() == attempts_queue ? queue_of_version(needed_version(), false) : queue(),
+                 {queue() == attempts_queue ? queue_for(needed_version(), false) : queue(),
                   is_for_owner ? live_.worker : "", count > 0,
                   is_for_owner && !live_.running.empty(), page.timeout_ms}};
   next.read.items.push_back(
@@ -278,6 +281,9 @@ void live_run::append_record(run_record record, std::uint32_t worker_version) {
   switch (record.kind) {
     case record_kind::options:
       require_room();
+      if (record.value == strict_options && backend_.supports(codec::feature::strict_runs)) {
+        journal_.header().mark(run_mark::strict);
+      }
       return journal_.append(record);
     case record_kind::attempt:
       return is_pending ? record_attempt(record) : void();
@@ -319,7 +325,16 @@ void live_run::check_part(std::string_view what, const schema_type* type,
   if (why.code != error_code::ok) throw broken_rule{std::string(what) + ": " + why.message};
 }
 
-void live_run::check_step(const run_record& record) const {
+void live_run::check_undo_step(const run_record& record) {
+  const auto number = undone_step_in(record.value);
+  require_rule(number != 0 && number <= journal_.totals().steps, "an undo names no step");
+  const auto& undone = journal_.step(number);
+  require_rule(undone.has(record_flag::held) && undone.request.type == record.type &&
+                   undone.request.key == record.key,
+               "an undo names a step whose child is not held");
+}
+
+void live_run::check_step(const run_record& record) {
   require_rule(record.step == journal_.totals().steps + 1, "steps must have consecutive numbers");
   require_rule(state_.phase == run_phase::running, "a step has started after the function's end");
   require_rule(record.name.size() <= key_bytes_max, "a step's name has more than 256 bytes");
@@ -327,12 +342,16 @@ void live_run::check_step(const run_record& record) const {
   const auto kind = static_cast<step_kind>(record.how);
   const auto what = describe_step(record.step, {kind, record.name, record.type, record.key});
   const bool is_message = kind == step_kind::call || kind == step_kind::send;
-  if (is_await({kind, record.name})) {
+  const bool has_level_7 = backend_.supports(codec::feature::strict_runs);
+  if (has_level_7 && undoes_child({kind, record.name})) {
+    check_undo_step(record);
+  } else if (is_await({kind, record.name})) {
     require_rule(handler_in(backend_.active_schema(), record.type, live_child_name) != nullptr,
                  "a step awaits the result of a type that is not a workflow");
   } else if (is_message || kind == step_kind::child) {
+    const bool starts_run = !is_message || (has_level_7 && detaches_child({kind, record.name}));
     const auto* const handler = handler_in(backend_.active_schema(), record.type,
-                                           is_message ? record.name : live_child_name);
+                                           starts_run ? live_child_name : record.name);
     const bool may_query =
         kind == step_kind::call && backend_.supports(codec::feature::reading_steps);
     const bool is_allowed = handler != nullptr && (may_query || !handler->is_query);
@@ -403,6 +422,11 @@ void live_run::record_progress(std::string_view value) {
 void live_run::begin_undoing(const run_record& record) {
   if (state_.phase != run_phase::running) return;
   show_error(record.value);
+  // An earlier SDK would choose other undo steps.
+  if (record.has(record_flag::level_7) && backend_.supports(codec::feature::sdk_levels)) {
+    journal_.header().mark(run_mark::needs_sdk_7);
+  }
+  if (is_strict()) return note_undoing();
   const auto children = decode_fields<step_set>(record.check);
   for (const auto number : children ? children->first(SIZE_MAX) : std::vector<step_number>()) {
     if (!journal_.totals().pending.contains(number)) continue;
@@ -578,6 +602,14 @@ bool live_run::yields_to_cancellation() {
   return true;
 }
 
+/// An owner from before the demand to undo still reports the end that it had reached.
+bool live_run::is_overruled() {
+  if (yields_to_cancellation()) return true;
+  const bool is_outdated = live_.records_before_owner < live_.last_resume;
+  if (is_outdated && journal_.header().has(run_mark::must_undo)) return true;
+  return undo_if_work_is_lost();
+}
+
 void live_run::end(const run_record& record, std::uint32_t worker_version) {
   const auto how = static_cast<run_ending>(record.how);
   if (how == run_ending::stuck) {
@@ -587,7 +619,11 @@ void live_run::end(const run_record& record, std::uint32_t worker_version) {
     return;
   }
   if (state_.phase != run_phase::running) return;
-  if (how == run_ending::completed && yields_to_cancellation()) return;
+  if (how == run_ending::completed && is_overruled()) return;
+  if (backend_.supports(codec::feature::strict_runs)) {
+    journal_.header().mark(run_mark::undone, record.has(record_flag::undone));
+    journal_.header().mark(run_mark::has_undo, is_strict() && record.has(record_flag::has_undo));
+  }
   note_named_steps(record);
   change_.has_progress = true;
   if (how == run_ending::failed) {
@@ -630,7 +666,7 @@ void live_run::give_up(std::string why, std::uint32_t worker_version) {
 
 void live_run::begin_again(std::string_view input) {
   require_rule(state_.phase == run_phase::running, "the run has restarted after its end");
-  if (yields_to_cancellation()) return;
+  if (is_overruled()) return;
   check_part("the input", &handler_in(backend_.active_schema(), run_.type, "start")->message,
              input);
   const auto pending = journal_.totals().pending.first(SIZE_MAX);

@@ -37,12 +37,21 @@ inline constexpr std::string_view unpause = "unpause";
 inline constexpr std::string_view retry_now = "retry now";
 /// From the shard itself, to a live run.
 inline constexpr std::string_view decline_offers = "decline offers";
+/// From level 7. A finished run rejects it, so that a filter does not hit one that has just ended.
+inline constexpr std::string_view terminate_unfinished = "terminate unfinished";
 }  // namespace run_order
 
 /// A request that a run responds to when it has ended. It is in no schema. From level 5.
 inline constexpr std::string_view run_result_name = "troupe_run_result";
 
+// The names of two further steps that are in no schema. From level 7.
+/// A call that starts a run without a parent.
+inline constexpr std::string_view detach_name = "troupe_run_detach";
+/// A child's step that undoes a completed child. Its argument is the number of that child's step.
+inline constexpr std::string_view undo_child_name = "troupe_run_undo";
+
 inline constexpr std::string_view terminated_with_parent = "its parent was terminated";
+inline constexpr std::string_view cancelled_error = "the run was cancelled";
 
 struct run_state {
   std::string phase;
@@ -74,10 +83,26 @@ struct get_run_steps {
   TROUPE_NAMED_FIELDS(get_run_steps, "troupe_run_steps", "from", from, "limit", limit)
 };
 
+/// These follow the parent's tag or type in a request to a child, because no field may be added.
+namespace start_mark {
+inline constexpr char reuses_key = '+';  ///< only in a worker app
+// From level 7.
+inline constexpr char owned = '!';
+inline constexpr char detached = '~';
+inline constexpr char undoes = '?';  ///< only in C++: the request is that of undo_child_name
+/// Only in a worker app's response: the marks that the child reports follow, in decimal.
+inline constexpr char report = '=';
+inline constexpr std::string_view all = "+!~?=";
+}  // namespace start_mark
+inline constexpr std::string_view release_word = "release";
+inline constexpr std::string_view settled_word = "settled";
+
 /// What a parent and its child send each other.
 struct child_message {
-  std::uint64_t id = 0;  ///< of the request that started the child
-  std::string parent_type{};
+  std::uint64_t id = 0;       ///< of the request that started the child
+  std::string parent_type{};  ///< in a start, followed by any of start_mark
+  /// From level 7, in a cancellation it may be release_word. In a child's end it is settled_word,
+  /// or the marks that the child reports, in decimal.
   std::string parent_key{};
   /// In a cancellation: the child is terminated instead. In a start: a failed child is retried,
   /// or, without an `id`, a finished run with the child's key is replaced.
@@ -130,6 +155,7 @@ struct run_summary {
   std::uint32_t steps = 0;
   std::uint32_t queued_signals = 0;
   std::vector<awaited_step> waiting_for;
+  bool undone = false;  ///< it has ended, and has undone its steps; see undone_field
 };
 
 }  // namespace troupe::durable

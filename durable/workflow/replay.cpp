@@ -96,7 +96,8 @@ pass_result replay::run() {
   using end = pass_result::end;
   const auto marked = journal_.mark();
   auto result = call_workflow();
-  if (result.how == end::completed && has_unseen_refusal_) result = cancelled_pass();
+  const bool is_cut = has_unseen_refusal_ || (has_thrown_cancelled_ && store_.is_strict());
+  if (result.how == end::completed && is_cut) result = cancelled_pass();
   const bool ignores_cancellation =
       result.how == end::stuck || (result.how == end::completed && !has_thrown_cancelled_);
   if (ignores_cancellation && must_undo()) {
@@ -175,6 +176,7 @@ pass_result replay::catch_exceptions(const std::function<pass_result()>& code) {
     return {.how = end::failed, .text = e.what()};
   } catch (const step_uncertain& e) {
     note_escaped(e);
+    if (can_undo_escaped()) return {.how = end::failed, .text = e.what()};
     return stuck_pass(with_causes(e));
   } catch (const handler_failure& e) {
     return stuck_pass(e.what());
@@ -375,6 +377,22 @@ step_number replay::post(step_kind kind, const type_info& actor, std::string_vie
   return start([&] {
     auto request = message_request(kind, actor, key, type);
     const auto arguments = encode_or_fail("the message", type, message);
+    request.arguments = arguments;
+    const auto number = repeat_or_start(request);
+    if (number != 0 && kind == step_kind::child && store_.is_strict()) {
+      undos_.push_back({.undone = number, .request = {}, .is_own = false});
+    }
+    return number;
+  });
+}
+
+step_number replay::detach(const type_info& child, std::string_view key, const type_info& type,
+                           const void* input) {
+  return start([&] {
+    require_feature(codec::feature::strict_runs, "detached_child()");
+    auto request = message_request(step_kind::call, child, key, type);
+    const auto arguments = encode_or_fail("the input", type, input);
+    request.name = detach_name;
     request.arguments = arguments;
     return repeat_or_start(request);
   });
@@ -619,8 +637,8 @@ void replay::read(step_number step, const type_info& type, void* value) {
     is_throwing_ = true;
     if (thrown_at == 0) thrown_at = uses_.size();
   }
-  if (recorded.has(record_flag::unstorable) && !uses_[step - 1].is_cancelled && !must_undo()) {
-    escaped_.insert(step);  // a bug, which the function must not mistake for an outage
+  if (needs_operator(step)) {
+    escaped_.insert(step);
     is_uncertain_ = true;
     end_pass(stuck_pass(error_of(step)));
   }

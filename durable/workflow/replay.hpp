@@ -59,6 +59,12 @@ class replay {
   [[nodiscard]] bool has_thrown_cancelled() const { return has_thrown_cancelled_; }
   /// Empty unless the pass has begun to undo its steps.
   [[nodiscard]] const std::string& error_while_undoing() const { return error_while_undoing_; }
+  /// Whether it has started an undo step, or waits for the children of a strict run.
+  [[nodiscard]] bool has_begun_undoing() const { return has_begun_undoing_; }
+  /// Whether it had undo steps, and has taken all of them without a rejection.
+  [[nodiscard]] bool has_undone() const { return has_undone_; }
+  /// Whether a failure would take a step of its own that a success would not.
+  [[nodiscard]] bool has_undo_steps() const;
   /// Encoded; empty if the function has set none.
   [[nodiscard]] const std::string& progress_value() const { return progress_value_; }
   /// Those that no wait has returned, and cancelled ones that were neither read nor undone.
@@ -81,6 +87,8 @@ class replay {
   /// For a call, a send or a child.
   step_number post(step_kind kind, const type_info& actor, std::string_view key,
                    const type_info& type, const void* message);
+  step_number detach(const type_info& child, std::string_view key, const type_info& type,
+                     const void* input);
   step_number effect(const type_info& type, const void* message, const type_info& result,
                      const step_limit* limit);
   step_number sleep(std::chrono::milliseconds time, std::string_view name = {});
@@ -122,6 +130,7 @@ class replay {
     step_number undone = 0;
     step_request request;
     bool is_cleanup = false;
+    bool is_own = true;  ///< otherwise it stands for the undo steps of an owned child
   };
 
   /// The first of some steps to have a result.
@@ -168,6 +177,10 @@ class replay {
   /// Whether the uncaught exception of this call's handler makes the run stuck instead of failed.
   [[nodiscard]] bool awaits_fixed_handler(step_number call) const;
   [[nodiscard]] bool has_stopped_run(step_number number, bool is_retry) const;
+  /// Whether the function must not see this outcome, because it might act on a mere outage.
+  [[nodiscard]] bool needs_operator(step_number number) const;
+  /// Whether the uncertain steps whose errors have left the function can all be undone.
+  [[nodiscard]] bool can_undo_escaped() const;
   /// Whether the journal says that a cancellation undoes the run from here, or from earlier.
   [[nodiscard]] bool must_undo() const;
 
@@ -197,7 +210,10 @@ class replay {
   /// Waits for the outcome of a step that does work.
   [[nodiscard]] bool may_have_run(step_number number);
   /// Returns the step's number if it was rejected, otherwise 0.
-  step_number run_undo_step(const undo_step& undo);
+  step_number run_undo_step(const step_request& request);
+  /// Likewise while undoing. Returns the text that a rejection adds to the run's error.
+  std::string take_undo_step(const step_request& request);
+  void begin_undoing();
   void stop_waiting_effects();
 
   run_store& store_;
@@ -215,6 +231,8 @@ class replay {
   std::uint64_t progress_ = 0;       ///< counts waits and reads
   std::uint64_t random_numbers_ = 0;
   bool has_thrown_cancelled_ = false;
+  bool has_begun_undoing_ = false;
+  bool has_undone_ = false;
   std::string progress_value_;
   std::string error_while_undoing_;
   std::vector<undo_step> undos_;     ///< and cleanup steps

@@ -92,12 +92,16 @@ pass_result replay::cancel_steps(pass_result ended) {
 
 // ---- undo and cleanup steps --------------------------------------------------------------------
 
-/// No forward step may begin once undoing has.
+void replay::begin_undoing() {
+  if (!std::exchange(has_begun_undoing_, true)) stop_waiting_effects();
+}
+
+/// No forward step may begin once undoing has. In a strict run, none gets a retry either.
 void replay::stop_waiting_effects() {
   if (uses_.size() < recorded_steps_ || !store_.backend.supports(codec::feature::safe_undo)) return;
   for (const auto number : journal_.totals().pending.first(SIZE_MAX)) {
     const auto& step = journal_.step(number);
-    if (step.awaits_permit()) {
+    if (step.awaits_permit() || store_.is_strict()) {
       store_.stop_retries(number);
     } else if (step.request.kind == step_kind::effect && !step.is_cancelled) {
       store_.backend.effect({.name = std::string(retry_stop_name)},
@@ -128,7 +132,9 @@ pass_result replay::run_final_steps(pass_result ended) {
 }
 
 bool replay::is_exposed() const {
-  if (has_thrown_cancelled_ || has_unseen_refusal_) return true;
+  if (has_thrown_cancelled_ || has_unseen_refusal_ || journal_.header().has(run_mark::must_undo)) {
+    return true;
+  }
   bool is_in_shield = false;
   for (step_number number = 1; number <= uses_.size(); ++number) {
     const auto& step = journal_.step(number);
@@ -143,6 +149,11 @@ bool replay::is_exposed() const {
   }
   return !is_in_shield &&
          !std::ranges::all_of(undos_, [&](const auto& undo) { return runs_after_success(undo); });
+}
+
+bool replay::has_undo_steps() const {
+  return std::ranges::any_of(
+      undos_, [&](const auto& undo) { return undo.is_own && !runs_after_success(undo); });
 }
 
 bool replay::runs_after_success(const undo_step& undo) const {
@@ -172,8 +183,8 @@ bool replay::may_have_run(step_number number) {
   return !step.has_never_run();
 }
 
-step_number replay::run_undo_step(const undo_step& undo) {
-  const auto number = start([&] { return repeat_or_start(undo.request); });
+step_number replay::run_undo_step(const step_request& request) {
+  const auto number = start([&] { return repeat_or_start(request); });
   wait(std::array{number});
   try {
     read(number, type_of<void>(), nullptr);
@@ -193,7 +204,7 @@ bool replay::clean_up(bool may_be_cancelled) {
     if (!may_have_run(undo.undone)) continue;
     // This counts as a wait, so a repair of the next step repeats no earlier one.
     consume(journal_.step(undo.undone).ended);
-    if (const auto rejected = run_undo_step(undo); rejected != 0) {
+    if (const auto rejected = run_undo_step(undo.request); rejected != 0) {
       uses_[rejected - 1].is_returned = false;
     }
     undos_.erase(undos_.begin() + static_cast<std::ptrdiff_t>(index));
@@ -214,25 +225,48 @@ void replay::stop_before_undoing(step_number number) {
   can_record ? store_.cancel_step(number) : store_.cancel_child(step);
 }
 
+std::string replay::take_undo_step(const step_request& request) {
+  begin_undoing();
+  const auto rejected = run_undo_step(request);
+  if (rejected == 0) return {};
+  escaped_.insert(rejected);
+  // As in an exception's what(), the text ends at a null character.
+  const auto text = error_of(rejected);
+  return "; " + describe_step(rejected, request) + " failed: " + text.substr(0, text.find('\0'));
+}
+
 pass_result replay::undo_steps(pass_result ended) {
   const auto why = ended.how == pass_result::end::failed ? ended.text : cancelled_pass().text;
   std::string failures;
   error_while_undoing_ = why;
   // All at once, so that none starts while the later ones are undone.
-  for (const auto& undo : undos_) stop_before_undoing(undo.undone);
-  bool has_begun = false;
+  for (const auto& undo : undos_) {
+    if (!undo.is_own && journal_.step(undo.undone).state == step_state::pending) begin_undoing();
+    stop_before_undoing(undo.undone);
+  }
+  step_set asked;
+  step_set undone_children;
   for (const auto& undo : undos_ | std::views::reverse) {
     wait(std::array{undo.undone});
-    if (!may_have_run(undo.undone)) continue;
-    if (!std::exchange(has_begun, true)) stop_waiting_effects();
-    const auto rejected = run_undo_step(undo);
-    if (rejected == 0) continue;
-    escaped_.insert(rejected);
-    // As in an exception's what(), the text ends at a null character.
-    const auto text = error_of(rejected);
-    failures += "; " + describe_step(rejected, undo.request) +
-                " failed: " + text.substr(0, text.find('\0'));
+    const auto step = journal_.step(undo.undone);
+    if (step.has(record_flag::undone)) undone_children.insert(undo.undone);
+    if (step.has(record_flag::held) && !asked.contains(undo.undone)) {
+      asked.insert(undo.undone);
+      const auto arguments = encode_value(undo.undone);
+      const auto failure = take_undo_step(
+          {step_kind::child, undo_child_name, step.request.type, step.request.key, arguments});
+      const auto& asking = journal_.step(static_cast<step_number>(uses_.size()));
+      if (!failure.empty() || asking.has(record_flag::undone)) undone_children.insert(undo.undone);
+      failures += failure;
+    }
+    const bool is_undone = undone_children.contains(undo.undone) && !undo.is_cleanup;
+    if (undo.is_own && !is_undone && may_have_run(undo.undone)) {
+      failures += take_undo_step(undo.request);
+    }
   }
+  const auto is_own_undo = [](const undo_step& undo) { return undo.is_own && !undo.is_cleanup; };
+  has_undone_ =
+      failures.empty() && (!undone_children.empty() || std::ranges::any_of(undos_, is_own_undo));
   if (failures.empty()) return ended;
   return {.how = pass_result::end::failed, .text = why + failures};
 }

@@ -113,6 +113,21 @@ bool replay::repeat_steps(const std::vector<step_number>& steps, bool is_retry) 
   return has_repeated;
 }
 
+/// A result that cannot be stored is a bug, which the function must not mistake for an outage.
+bool replay::needs_operator(step_number number) const {
+  const auto& recorded = journal_.step(number);
+  const bool is_unknown = store_.is_strict() && recorded.state == step_state::uncertain &&
+                          !recorded.has(record_flag::at_retry_limit | record_flag::at_most_once);
+  return (is_unknown || recorded.has(record_flag::unstorable)) && !uses_[number - 1].is_cancelled &&
+         !must_undo();
+}
+
+bool replay::can_undo_escaped() const {
+  return store_.is_strict() && !escaped_.empty() &&
+         std::ranges::all_of(escaped_.first(SIZE_MAX),
+                             [&](step_number number) { return uses_[number - 1].has_undo; });
+}
+
 bool replay::must_undo() const {
   return std::ranges::any_of(journal_.totals().resumes, [&](const resume_point& point) {
     return point.undoes && uses_.size() >= point.steps;

@@ -19,15 +19,34 @@ namespace {
 /// At least the steps of a journal of format 1, which cannot store where to continue.
 constexpr std::size_t reviewed_steps_max = 2000;
 
+/// It has the input of the last start whose signal may begin the next run, and that input's hash.
+constexpr std::string_view next_run_table = "troupe_next";
+constexpr std::string_view next_input_key = "input";
+constexpr std::string_view next_hash_key = "hash";
+
 encoded_outcome rejection(error_reason reason, std::string why) {
   return raft::unexpected(error{error_code::refused, std::move(why), {}, reason});
+}
+
+bool has_pending_step(journal& of, const auto& is_wanted) {
+  constexpr std::size_t batch_steps = 256;
+  const auto& pending = of.totals().pending;
+  for (auto batch = pending.first(batch_steps); !batch.empty();
+       batch = pending.first(batch_steps, batch.back() + 1)) {
+    for (const auto number : batch) {
+      if (is_wanted(of.step(number).request)) return true;
+    }
+  }
+  return false;
 }
 
 }  // namespace
 
 std::string describe_request(const step_request& request) {
   std::string text(name_of(request.kind));
-  if (request.kind == step_kind::child) {
+  if (undoes_child(request)) text = "undo of child";
+  if (detaches_child(request)) text = "detached child";
+  if (request.kind == step_kind::child || detaches_child(request)) {
     return text.append(" ").append(request.type).append("/") + printable(request.key);
   }
   if (!request.name.empty()) text.append(" ").append(request.name);
@@ -70,7 +89,7 @@ encoded_outcome run_engine::reject_finished() const {
 
 encoded_outcome run_engine::start(std::string_view input, std::uint64_t input_hash,
                                   const run_parent& parent, const first_signal& first,
-                                  bool reuses_key) {
+                                  bool reuses_key, child_bond bond) {
   if (!backend_.supports(codec::feature::workflows)) {
     return reject(needs_level_message(codec::feature::workflows, "a workflow"));
   }
@@ -80,21 +99,29 @@ encoded_outcome run_engine::start(std::string_view input, std::uint64_t input_ha
   const auto respond = [&](const encoded_outcome& done, bool has_begun) {
     return done && reuses_key && parent.id == 0 ? encode_value(has_begun) : done;
   };
+  std::vector<run_record> left_signals;
   if (reuses_key && run_phase::is_final(state_.phase) && !journal_.header().is_deleted) {
     if (auto is_free = give_up_key(); !is_free) {
       return parent.id == 0 ? is_free : reject(child_key_in_use(type_, backend_.key()));
     }
+    left_signals = queued_signal_records(journal_, record_flag::reuses_keys);
   } else if (!state_.phase.empty()) {
-    return respond(start_existing(input_hash, parent, first), false);
+    return respond(start_existing(input, input_hash, parent, first, reuses_key), false);
   }
   if (new_form() == journal_form::single_field && !journal_.has_room(input.size())) {
     return raft::unexpected(error{error_code::too_large, run_is_full(journal_, "the input"), {}});
   }
-  journal_.header() = {
-      .first_input_hash = input_hash, .started_ms = backend_.now_ms(), .parent = parent};
+  journal_.header() = {.first_input_hash = input_hash,
+                       .started_ms = backend_.now_ms(),
+                       .parent = bond == child_bond::detached ? run_parent{} : parent,
+                       .marks = bond == child_bond::owned ? run_mark::strict | run_mark::owned : 0};
   begin_journal(input, reuses_key);
+  // A run's first signal has started it, and starts no other. So a chain of such runs ends.
+  const auto first_flags = left_signals.empty() ? 0 : record_flag::reuses_keys;
+  if (!left_signals.empty()) left_signals.front().flags = 0;
+  for (const auto& record : left_signals) journal_.append(record);
   if (!first.name.empty()) {
-    auto is_queued = add_signal(journal_, backend_, first.name, first.message);
+    auto is_queued = add_signal(journal_, backend_, first.name, first.message, first_flags);
     if (!is_queued) return raft::unexpected(std::move(is_queued).error());
   }
   set_phase(run_phase::running);
@@ -102,8 +129,15 @@ encoded_outcome run_engine::start(std::string_view input, std::uint64_t input_ha
   return respond(save(), true);
 }
 
-encoded_outcome run_engine::start_existing(std::uint64_t input_hash, const run_parent& parent,
-                                           const first_signal& first) {
+encoded_outcome run_engine::start_existing(std::string_view input, std::uint64_t input_hash,
+                                           const run_parent& parent, const first_signal& first,
+                                           bool reuses_key) {
+  if (!first.name.empty() && reuses_key && journal_.form() != journal_form::single_field &&
+      backend_.supports(codec::feature::lossless_endings)) {
+    backend_.put_row(next_run_table, next_input_key, std::string(input));
+    backend_.put_row(next_run_table, next_hash_key, encode_value(input_hash));
+    return signal(first.name, first.message, record_flag::reuses_keys);
+  }
   if (!first.name.empty()) return signal(first.name, first.message);
   if (parent.id != 0) return reject(child_key_in_use(type_, backend_.key()));
   if (journal_.header().is_deleted && backend_.supports(codec::feature::outstanding_steps)) {
@@ -116,11 +150,28 @@ encoded_outcome run_engine::start_existing(std::uint64_t input_hash, const run_p
 }
 
 /// Calls and children need no journal, and their responses find no step in the next one.
-encoded_outcome run_engine::give_up_key() {
+std::string_view run_engine::reason_to_keep_key() {
   if (has_pending(step_kind::effect) || has_earlier_effects()) {
+    return "one of its effects is still pending; wait, or terminate the run";
+  }
+  if (!journal_.header().has(run_mark::held)) return {};
+  return "its parent may still undo it; wait until that has ended";
+}
+
+encoded_outcome run_engine::start_next_run() {
+  const auto input = backend_.get_row(next_run_table, next_input_key);
+  const auto hash =
+      decode_value<std::uint64_t>(backend_.get_row(next_run_table, next_hash_key).value_or(""));
+  if (!input || !hash) fail_as_damaged("the next run's input: is missing");
+  auto started = start(journal_.keep(*input), *hash, {}, {}, true);
+  if (!started) return started;
+  return unchanged();
+}
+
+encoded_outcome run_engine::give_up_key() {
+  if (const auto why = reason_to_keep_key(); !why.empty()) {
     return rejection(error_reason::run_exists,
-                     name() + " has " + state_.phase +
-                         ", but one of its effects is still pending; wait, or terminate the run");
+                     (name() + " has " + state_.phase + ", but ").append(why));
   }
   if (count_waiters(backend_) != 0) report_to_waiters();
   report_waiting_signals(journal_, backend_);
@@ -134,12 +185,16 @@ encoded_outcome run_engine::give_up_key() {
   forget_run();
   forget_earlier_children(backend_);
   erase_progress(backend_);
+  if (!header.has(run_mark::next_run) && backend_.count_rows(next_run_table) != 0) {
+    backend_.clear_rows(next_run_table);
+  }
   return unchanged();
 }
 
-encoded_outcome run_engine::signal(std::string_view name, std::string_view payload) {
+encoded_outcome run_engine::signal(std::string_view name, std::string_view payload,
+                                   std::uint32_t flags) {
   if (!is_unfinished()) return reject_finished();
-  auto is_queued = add_signal(journal_, backend_, name, payload);
+  auto is_queued = add_signal(journal_, backend_, name, payload, flags);
   if (!is_queued) return raft::unexpected(std::move(is_queued).error());
   if (*is_queued) proceed(record_kind::signal, name);
   return save();
@@ -210,7 +265,10 @@ encoded_outcome run_engine::resume() {
 }
 
 encoded_outcome run_engine::wake(std::string_view message) {
-  if (message == run_order::terminate) return terminate("an operator terminated the run");
+  if (message == run_order::terminate_unfinished && !is_unfinished()) return reject_finished();
+  if (message == run_order::terminate || message == run_order::terminate_unfinished) {
+    return terminate("an operator terminated the run");
+  }
   if (message == run_order::retry) return retry();
   if (message == run_order::retry_now) return retry_now();
   if (state_.phase.empty()) return unchanged();
@@ -245,8 +303,12 @@ encoded_outcome run_engine::wake_finished() {
     report_waiting_signals(journal_, backend_);
     return save();
   }
+  if (header.has(run_mark::next_run) && !header.is_deleted) {
+    return reason_to_keep_key().empty() ? start_next_run() : save();
+  }
   // The retention may have been extended.
-  const bool is_over = retention_end_ms() <= backend_.now_ms() && !has_pending_work();
+  const bool is_over =
+      retention_end_ms() <= backend_.now_ms() && !has_pending_work() && !header.has(run_mark::held);
   return header.is_deleted || is_over ? erase() : save();
 }
 
@@ -265,6 +327,7 @@ encoded_outcome run_engine::erase() {
   } else if (!journal_.totals().is_terminated) {
     stop_remaining_steps();
   }
+  end_hold();
   const bool holds_permits = journal_.totals().is_terminated && has_pending_work();
   if (journal_.header().review_from != 0 || holds_permits || count_waiters(backend_) != 0) {
     return save();
@@ -301,7 +364,18 @@ std::vector<step_number> run_engine::steps_to_repeat() {
     return {};
   }
   auto steps = steps_to_repair();
-  std::erase_if(steps, [&](auto number) { return !journal_.step(number).is_repeatable(is_retry); });
+  // Cancelled children cannot continue, so only undo steps, which are shielded, may be repeated.
+  const bool has_lost = is_retry && journal_.header().has(run_mark::lost_work);
+  std::erase_if(steps, [&](auto number) {
+    const auto& step = journal_.step(number);
+    return !step.is_repeatable(is_retry) || (has_lost && !step.has(record_flag::shielded));
+  });
+  if (is_retry && !steps.empty() && backend_.supports(codec::feature::lossless_endings)) {
+    step_set all;
+    for (const auto number : steps) all.insert(number);
+    for (const auto number : dropped_steps(reviewed_steps_max)) all.insert(number);
+    steps = all.first(SIZE_MAX);
+  }
   return steps;
 }
 
@@ -324,8 +398,16 @@ encoded_outcome run_engine::retry() {
     return refuse("its parent " + std::string(parent.type) + "/" + printable(parent.key) +
                   " was told of its failure");
   }
-  journal_.header().ended_ms = 0;
-  if (!repeat_failed_steps()) {
+  auto& header = journal_.header();
+  if (header.has(run_mark::lost_work) && steps_to_repeat().empty()) {
+    return refuse("it has cancelled its children, which cannot continue; start another run");
+  }
+  const auto dropped = backend_.supports(codec::feature::lossless_endings)
+                           ? dropped_steps(SIZE_MAX)
+                           : std::vector<step_number>();
+  header.ended_ms = 0;
+  header.mark(run_mark::undoing | run_mark::undone, false);
+  if (!repeat_failed_steps(dropped)) {
     return refuse("no failed step has ended it, or another step has started since");
   }
   return save();
@@ -378,7 +460,7 @@ void run_engine::fail(std::string why) {
   set_phase(run_phase::failed, std::move(why));
   finish();
   if (backend_.supports(codec::feature::run_endings) && !journal_.totals().is_terminated &&
-      has_pending(step_kind::effect)) {
+      (is_strict() || has_pending(step_kind::effect))) {
     review_steps();  // see is_given_up()
   }
 }
@@ -387,9 +469,14 @@ void run_engine::finish() {
   auto& header = journal_.header();
   header.awaited.clear();
   header.ended_ms = backend_.now_ms();
-  if (header.parent.id != 0) report_to_parent();
+  // A held run has reported its completion, and its parent asks for anything that follows.
+  if (!header.has(run_mark::held)) {
+    hold_for_owner();
+    if (header.parent.id != 0) report_to_parent();
+  }
+  review_children();
   if (backend_.supports(codec::feature::unread_reports) && !header.is_deleted) {
-    report_queued_signals(journal_, backend_);
+    header.mark(run_mark::next_run, report_queued_signals(journal_, backend_));
   }
 }
 
@@ -417,13 +504,7 @@ bool run_engine::restart(std::string_view input, bool keeps_cancellation) {
       cancelled.number != 0 && keeps_cancellation) {
     kept.push_back({.kind = record_kind::cancellation, .time_ms = cancelled.time_ms});
   }
-  for (const auto& one : journal_.signals()) {
-    if (one.is_taken) continue;
-    kept.push_back({.kind = record_kind::signal,
-                    .time_ms = one.arrived.time_ms,
-                    .name = one.name,
-                    .value = journal_.payload_of(one)});
-  }
+  for (const auto& record : queued_signal_records(journal_)) kept.push_back(record);
   if (new_form() == journal_form::single_field) {
     journal trial;
     for (const auto& record : kept) trial.append(record);
@@ -435,6 +516,7 @@ bool run_engine::restart(std::string_view input, bool keeps_cancellation) {
   keep_children();
   begin_journal(journal_.keep(std::string(input)), journal_.reuses_keys());
   for (const auto& record : kept) journal_.append(record);
+  review_children();
   return true;
 }
 
@@ -451,10 +533,9 @@ void run_engine::keep_children() {
 
 // ---- pending steps -----------------------------------------------------------------------------
 
+/// Each command of a finished run may ask this, so it lists the steps only until it finds one.
 bool run_engine::has_pending(step_kind kind) {
-  return std::ranges::any_of(journal_.totals().pending.first(SIZE_MAX), [&](step_number number) {
-    return journal_.step(number).request.kind == kind;
-  });
+  return has_pending_step(journal_, [&](const step_request& one) { return one.kind == kind; });
 }
 
 bool run_engine::has_steps_to_stop() {
@@ -462,23 +543,26 @@ bool run_engine::has_steps_to_stop() {
       journal_.totals().is_terminated) {
     return false;
   }
-  return has_pending(step_kind::effect) || has_pending(step_kind::child) ||
-         has_earlier_effects() || has_earlier_children(backend_);
+  return has_running_work();
 }
 
 void run_engine::stop_child(step_number number, bool terminates) {
   const auto& child = journal_.step(number).request;
-  send_stop({child.type, child.key, id_of_child(number)}, terminates);
+  if (undoes_child(child) && !terminates) return;
+  if (is_strict()) journal_.header().mark(run_mark::lost_work);
+  send_order({child.type, child.key, id_of_child(number)},
+             terminates ? parent_order::terminate : parent_order::cancel);
 }
 
-/// An effect that has started together with the failure, such as an alert, still gets its permit.
+/// Unless the run is strict, an effect that has started together with the failure, such as an
+/// alert, still gets its permit.
 bool run_engine::is_given_up(step_number number) {
   const auto& step = journal_.step(number);
   if (!backend_.supports(codec::feature::run_endings) || state_.phase != run_phase::failed ||
       step.request.kind != step_kind::effect) {
     return false;
   }
-  if (is_cancelled_after_end() && !step.has(record_flag::shielded)) return true;
+  if (is_strict() || (is_cancelled_after_end() && !step.has(record_flag::shielded))) return true;
   return step.awaits_permit() && !has_begun(number) && step.started_ms < journal_.header().ended_ms;
 }
 
@@ -495,8 +579,8 @@ void run_engine::review_steps(step_number from) {
   for (const auto number : batch) {
     const auto& step = journal_.step(number);
     const auto kind = step.request.kind;
-    const bool is_cancelled =
-        number <= totals.steps_before_cancellation && !step.has(record_flag::shielded);
+    const bool is_cancelled = stops_everything() || (number <= totals.steps_before_cancellation &&
+                                                     !step.has(record_flag::shielded));
     if (kind == step_kind::child && (totals.is_terminated || is_cancelled)) {
       stop_child(number, totals.is_terminated);
     }
@@ -508,11 +592,7 @@ void run_engine::review_steps(step_number from) {
   }
   auto& next = journal_.header().review_from;
   if (next != 0) return;
-  const bool has_more_children =
-      (totals.is_terminated || totals.cancellation.number != 0) &&
-      stop_earlier_children(backend_, totals.is_terminated, [&](const child_link& child) {
-        send_stop(child, totals.is_terminated);
-      });
+  const bool has_more_children = review_other_children();
   if (review_earlier_effects() || has_more_children) next = totals.steps + 1;
 }
 
@@ -536,7 +616,13 @@ void run_engine::report_unread(step_number number, std::size_t others) {
   backend_.add_dead_letter(request.name, why.append(": ").append(journal_.payload_of(number)));
 }
 
-void run_engine::report_late_failure(std::string_view why) {
+void run_engine::report_late_failure(std::string_view why, bool is_of_child) {
+  if (state_.phase.empty() && is_of_child && why != terminated_with_parent &&
+      backend_.supports(codec::feature::lossless_endings)) {
+    return backend_.add_dead_letter(
+        "run",
+        "a child has failed after its parent had expired or been deleted: " + std::string(why));
+  }
   if (!backend_.supports(codec::feature::unread_reports) || state_.phase.empty() ||
       journal_.totals().is_terminated) {
     return;
@@ -552,20 +638,12 @@ std::int64_t run_engine::retention_end_ms() const {
          static_cast<std::int64_t>(backend_.active_schema().workflow_retention_ms);
 }
 
-/// Each command asks this after the retention, so it lists the steps only until it finds one.
 bool run_engine::has_pending_work() {
-  if (!backend_.supports(codec::feature::outstanding_steps)) return false;
-  constexpr std::size_t batch_steps = 256;
-  const auto& pending = journal_.totals().pending;
-  for (auto batch = pending.first(batch_steps); !batch.empty();
-       batch = pending.first(batch_steps, batch.back() + 1)) {
-    for (const auto number : batch) {
-      const auto& request = journal_.step(number).request;
-      if (awaits_other_run(request)) continue;
-      if (request.kind == step_kind::effect || request.kind == step_kind::call) return true;
-    }
-  }
-  return false;
+  return backend_.supports(codec::feature::outstanding_steps) &&
+         has_pending_step(journal_, [](const step_request& one) {
+           return one.kind == step_kind::effect ||
+                  (one.kind == step_kind::call && !awaits_other_run(one));
+         });
 }
 
 /// Reporting removes them, so it waits for as long as `retry` may need them.
@@ -573,7 +651,8 @@ bool run_engine::has_signals_to_report() {
   const auto& header = journal_.header();
   return backend_.supports(codec::feature::unread_reports) && !header.waiting.empty() &&
          !header.is_deleted &&
-         (retention_end_ms() <= backend_.now_ms() || steps_to_repeat().empty());
+         (retention_end_ms() <= backend_.now_ms() || header.has(run_mark::next_run) ||
+          steps_to_repeat().empty());
 }
 
 std::optional<std::int64_t> run_engine::next_wake_ms() {
@@ -584,15 +663,26 @@ std::optional<std::int64_t> run_engine::next_wake_ms() {
   if (header.is_deleted) return 0;
   if (run_phase::is_final(state_.phase)) {
     if (has_signals_to_report()) return 0;
-    // The command that ends the last step sets the timer again.
-    if (retention_end_ms() <= backend_.now_ms() && has_pending_work()) return std::nullopt;
+    // The command that ends the last step or the hold sets the timer again.
+    if (header.has(run_mark::next_run)) {
+      return reason_to_keep_key().empty() ? std::optional<std::int64_t>(0) : std::nullopt;
+    }
+    if (retention_end_ms() <= backend_.now_ms() &&
+        (header.has(run_mark::held) || has_pending_work())) {
+      return std::nullopt;
+    }
     return retention_end_ms();
   }
   if (has_signals_to_admit(journal_, backend_)) return 0;
   return next_work_ms();
 }
 
+encoded_outcome run_engine::save_if_marked() {
+  return journal_.header().marks != 0 ? save() : unchanged();
+}
+
 encoded_outcome run_engine::save() {
+  settle_if_idle();
   before_saving();
   const auto wake_ms = next_wake_ms();
   // A run that has outlasted its retention has no timer, even if that has been extended since.

@@ -20,6 +20,26 @@ namespace troupe::durable {
 
 /// The `options` record of a run under the cancellation rule `stop`, in any language.
 inline constexpr std::string_view stop_options = R"({"cancellation":"stop"})";
+/// That of a worker's run under the rule `strict`. A C++ run has stop_options, and both the mark.
+inline constexpr std::string_view strict_options = R"({"cancellation":"strict"})";
+
+/// How a run stands to the one that starts it.
+enum class child_bond : std::uint8_t { ordinary, owned, detached };
+/// What a parent sends to a child.
+enum class parent_order : std::uint8_t { cancel, terminate, release };
+
+/// A parent's tag or type, with what follows it; see start_mark.
+struct marked_name {
+  explicit marked_name(std::string_view text);
+
+  [[nodiscard]] bool has(char mark) const { return marks.find(mark) != std::string_view::npos; }
+  [[nodiscard]] child_bond bond() const;
+
+  std::string_view name;
+  std::string_view marks;
+};
+/// The run_mark that a child has reported in decimal; 0 for any other text.
+std::uint32_t marks_in(std::string_view report);
 
 /// Such as "effect charge" or "call reserve to stock/nut".
 std::string describe_request(const step_request& request);
@@ -29,6 +49,14 @@ std::string describe_step(step_number number, const step_request& request);
 inline bool awaits_other_run(const step_request& request) {
   return request.kind == step_kind::call && request.name == run_result_name;
 }
+inline bool detaches_child(const step_request& request) {
+  return request.kind == step_kind::call && request.name == detach_name;
+}
+inline bool undoes_child(const step_request& request) {
+  return request.kind == step_kind::child && request.name == undo_child_name;
+}
+/// The step whose child is undone by a step with these arguments; 0 if they are invalid.
+step_number undone_step_in(std::string_view arguments);
 /// The error for `what`, which does not fit into the run.
 std::string run_is_full(const journal& full, const std::string& what);
 /// The error of a child's step if another run has its key.
@@ -47,16 +75,19 @@ class run_engine {
   /// Equal inputs have equal hashes. With a signal, a run that exists only gets the signal. With
   /// `reuses_key`, a run that has ended is replaced, and a client learns whether a run has begun.
   encoded_outcome start(std::string_view input, std::uint64_t input_hash, const run_parent& parent,
-                        const first_signal& first = {}, bool reuses_key = false);
+                        const first_signal& first = {}, bool reuses_key = false,
+                        child_bond bond = child_bond::ordinary);
   /// For a request named run_result_name. Unless it is rejected, the engine sends its response.
   encoded_outcome await_result(std::uint64_t request_id, std::string_view tag,
                                std::string_view response_name);
-  encoded_outcome signal(std::string_view name, std::string_view payload);
+  encoded_outcome signal(std::string_view name, std::string_view payload, std::uint32_t flags = 0);
   encoded_outcome cancel();
   encoded_outcome resume();
   /// For the run's timer, whose message is empty, or for an operator's command; see run_order.
   encoded_outcome wake(std::string_view message);
   encoded_outcome terminate(std::string why);
+  /// The caller has checked that the order is from this run's parent.
+  encoded_outcome obey(parent_order order);
 
   [[nodiscard]] bool is_unfinished() const {
     return !state_.phase.empty() && !run_phase::is_final(state_.phase);
@@ -86,8 +117,13 @@ class run_engine {
   virtual void pause_with_type() { set_paused(true); }
   /// Whether a step stays pending in a terminated run, because its code still uses a permit.
   [[nodiscard]] virtual bool outlasts_termination(step_number /*number*/) { return false; }
-  /// Repeats the steps whose failure has ended the run. Returns false if there are none.
-  virtual bool repeat_failed_steps() = 0;
+  /// Repeats the steps whose failure has ended the run, and then those that it has dropped. Returns
+  /// false if there are none of the first.
+  virtual bool repeat_failed_steps(const std::vector<step_number>& dropped) = 0;
+  /// The effects that the run's failure has ended before their own retries did.
+  [[nodiscard]] virtual std::vector<step_number> dropped_steps(std::size_t count_max) = 0;
+  /// Has the function run again, and undo its steps where it has ended.
+  virtual void replay_to_undo() = 0;
   /// If this pending effect is between two attempts, the next one becomes due.
   virtual void end_retry_delay(step_number number) = 0;
   /// When the function next needs the run's timer.
@@ -97,8 +133,8 @@ class run_engine {
   virtual void set_timer(std::optional<std::int64_t> due_ms) = 0;
   /// See child_link::id.
   [[nodiscard]] virtual std::string id_of_child(step_number number) = 0;
-  virtual void send_stop(const child_link& child, bool terminates) = 0;
-  /// Whether this journal has the cancellation rule `stop`.
+  virtual void send_order(const child_link& child, parent_order order) = 0;
+  /// Whether this journal has the cancellation rule `stop` or `strict`.
   [[nodiscard]] virtual bool follows_stop_rule() = 0;
   /// Whether this pending effect may have had an attempt.
   [[nodiscard]] virtual bool has_begun(step_number number) = 0;
@@ -114,6 +150,8 @@ class run_engine {
   /// Before another run takes the key. No effect is pending.
   virtual void forget_run() {}
   virtual void report_to_parent() = 0;
+  /// See run_mark::busy.
+  virtual void report_settled() = 0;
   virtual void before_saving() {}
   virtual void before_destroying() {}
 
@@ -144,10 +182,31 @@ class run_engine {
   /// Visits the pending steps, a batch in each command, so that none takes long.
   void review_steps(step_number from = 1);
   /// Makes a dead letter of a failure whose step was in an earlier journal. From level 5.
-  void report_late_failure(std::string_view why);
+  void report_late_failure(std::string_view why, bool is_of_child);
   /// Makes a dead letter of a failure that the function has ended without reading.
   void report_unread(step_number number, std::size_t others = 0);
   encoded_outcome save();
+  /// For the end of a step from an earlier journal, for which a finished run may have waited.
+  encoded_outcome save_if_marked();
+
+  // In run_ownership.cpp.
+  [[nodiscard]] bool is_strict() const { return journal_.header().has(run_mark::strict); }
+  /// Whether a strict run stops all that it owns, because it is undone or has failed.
+  [[nodiscard]] bool stops_everything() const;
+  /// The function has begun to undo its steps.
+  void note_undoing();
+  /// For a function that has returned or restarted. If a strict run has lost work, it is undone
+  /// instead, and this returns true.
+  bool undo_if_work_is_lost();
+  /// The marks that go with a run's outcome to its parent.
+  [[nodiscard]] std::uint32_t reported_marks() const;
+  /// Takes those of a child, and returns the flags of its result. `number` is its pending step, or
+  /// 0 if that was in an earlier journal.
+  std::uint32_t note_child_end(const child_link& child, std::uint32_t marks, step_number number);
+  /// Nothing runs in a held child any more.
+  encoded_outcome note_child_settled(const child_link& child, bool is_of_this_journal);
+  /// For the request of undo_child_name, which takes the place of the one that started this run.
+  encoded_outcome undo_for(std::uint64_t request_id, std::string_view tag);
 
   run_state& state_;
   context_backend& backend_;
@@ -155,8 +214,13 @@ class run_engine {
 
  private:
   [[nodiscard]] encoded_outcome reject_finished() const;
-  encoded_outcome start_existing(std::uint64_t input_hash, const run_parent& parent,
-                                 const first_signal& first);
+  encoded_outcome start_existing(std::string_view input, std::uint64_t input_hash,
+                                 const run_parent& parent, const first_signal& first,
+                                 bool reuses_key);
+  /// Why a finished run keeps its key for now; empty if it need not.
+  [[nodiscard]] std::string_view reason_to_keep_key();
+  /// For the signals that a start with `reuses_key` has left in a finished run.
+  encoded_outcome start_next_run();
   /// Of a finished run. Its journal goes with begin_journal().
   encoded_outcome give_up_key();
   void begin_journal(std::string_view input, bool reuses_keys);
@@ -176,6 +240,19 @@ class run_engine {
   [[nodiscard]] bool has_pending_work();
   [[nodiscard]] bool has_signals_to_report();
   [[nodiscard]] std::optional<std::int64_t> next_wake_ms();
+
+  // In run_ownership.cpp.
+  [[nodiscard]] bool has_running_work();
+  [[nodiscard]] bool has_lost_work();
+  [[nodiscard]] bool may_undo_children() const;
+  [[nodiscard]] bool has_work_to_undo();
+  void hold_for_owner();
+  void end_hold();
+  void demand_undo();
+  void settle_if_idle();
+  /// Visits a batch of the children that have no pending step. Returns whether more may remain.
+  bool review_other_children();
+  void review_children();
 
   std::string_view type_;
   std::optional<std::int64_t> timer_ms_;  ///< when the stored timer is due

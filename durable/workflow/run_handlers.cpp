@@ -51,15 +51,19 @@ encoded_outcome handle_wake(const run_call& call) {
 }
 
 encoded_outcome handle_start_child(const run_call& call) {
-  const auto parent = child_message_in(call);
+  auto parent = child_message_in(call);
+  const auto given_type = parent.parent_type;
+  const marked_name type(given_type);
+  parent.parent_type = type.name;
   run_store store(call);
   cpp_run run(store);
+  if (type.has(start_mark::undoes)) return run.undo_for_parent(parent, call.input.request_id);
   if (parent.id != 0 && !parent.is_failed) return run.answer_parent(parent);
   const bool reuses_key = parent.id == 0 && parent.is_failed;
   if (parent.id != 0 && run.has_parent(parent)) return run.retry_for(call.input.request_id);
   return run.start_with(parent.payload.view(),
                         {call.input.request_id, parent.parent_type, parent.parent_key}, {},
-                        reuses_key);
+                        reuses_key, type.bond());
 }
 
 encoded_outcome handle_cancel_child(const run_call& call) {
@@ -67,7 +71,8 @@ encoded_outcome handle_cancel_child(const run_call& call) {
   run_store store(call);
   cpp_run run(store);
   if (!run.is_child_of(parent.id)) return std::string(encoded_nothing);
-  return parent.is_failed ? run.terminate(std::string(terminated_with_parent)) : run.cancel();
+  if (parent.parent_key == release_word) return run.obey(parent_order::release);
+  return run.obey(parent.is_failed ? parent_order::terminate : parent_order::cancel);
 }
 
 encoded_outcome handle_child_ended(const run_call& call) {

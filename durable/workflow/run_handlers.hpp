@@ -41,6 +41,8 @@ inline constexpr std::string_view child_ended_name = "troupe_child_ended";
 /// Never called. It puts cancellation_rule::stop into the schema, so that all replicas begin to use
 /// the rule with the same version, whichever program they run.
 inline constexpr std::string_view stop_rule_name = "troupe_cancellation_stop";
+/// Likewise for cancellation_rule::strict, which has both.
+inline constexpr std::string_view strict_rule_name = "troupe_cancellation_strict";
 
 encoded_outcome handle_start(const run_call& call);
 encoded_outcome handle_signal(const run_call& call, std::string_view name);

@@ -73,11 +73,25 @@ inline constexpr std::uint32_t offered = 16384;
 inline constexpr std::uint32_t level_6 = 1U << 15U;
 inline constexpr std::uint32_t has_ended = 1U << 16U;
 /// Of `start`: the run's children replace finished runs with their keys, as the run itself may.
+/// From level 7, of a signal: if the run ends without reading it, it starts the next run.
 inline constexpr std::uint32_t reuses_keys = 1U << 17U;
 /// Of a C++ effect's result: it could not be stored.
 inline constexpr std::uint32_t unstorable = 1U << 18U;
 /// Of a C++ effect's result: it has had no attempt.
 inline constexpr std::uint32_t not_begun = 1U << 19U;
+// From level 7.
+/// Of a child's result or a worker's `end`: that run has undone its steps.
+inline constexpr std::uint32_t undone = 1U << 20U;
+/// Of a child's result: the child must be asked to undo itself if this run is undone.
+inline constexpr std::uint32_t held = 1U << 21U;
+/// Of a worker's `end`: the function has undo steps that have not run.
+inline constexpr std::uint32_t has_undo = 1U << 22U;
+/// Of `start` in a turn: the cluster has level 7. Of an `undo`: the SDK has. Never stored.
+inline constexpr std::uint32_t level_7 = 1U << 23U;
+/// Of `start` in a turn, and never stored: the run has the rule `strict`, whatever its code says.
+inline constexpr std::uint32_t strict = 1U << 24U;
+/// Of a C++ effect's result: it has reached a limit on retries that its program has set.
+inline constexpr std::uint32_t at_retry_limit = 1U << 25U;
 }  // namespace record_flag
 
 std::string_view name_of(step_kind kind);

@@ -8,6 +8,7 @@
 #include "durable/effects/retry_stop.hpp"
 #include "durable/rate_limit.hpp"
 #include "durable/trace_link.hpp"
+#include "durable/workflow/held_children.hpp"
 #include "durable/workflow/live_schema.hpp"
 #include "durable/workflow/run_engine.hpp"
 #include "troupe/context.hpp"
@@ -143,6 +144,29 @@ void run_store::release_permit(std::string_view limit, std::uint64_t request_id)
                encode_value(run_note{std::to_string(request_id)}));
 }
 
+child_message run_store::message_to_child(step_number number, const step_request& request,
+                                          const journal_step& earlier) {
+  child_message message{.parent_type = std::string(definition.name), .parent_key = backend.key()};
+  if (undoes_child(request) && earlier.id == 0) {
+    message.id = journal.step(undone_step_in(request.arguments)).id;
+    message.parent_type += start_mark::undoes;
+    forget_child(backend, journal.header(), std::to_string(message.id));
+    return message;
+  }
+  const bool is_detached = detaches_child(request);
+  if (is_detached || is_strict()) {
+    message.parent_type += is_detached ? start_mark::detached : start_mark::owned;
+  }
+  // Without an input, it can only be retried.
+  const bool retries = earlier.id != 0 && backend.supports(codec::feature::step_repair) &&
+                       may_have_started_child(journal, number);
+  if (!retries) message.payload = raft::bytes(std::string(request.arguments));
+  const bool reuses_key = !retries && journal.reuses_keys();
+  message.id = reuses_key || is_detached ? 0 : earlier.id;
+  message.is_failed = reuses_key || message.id != 0;
+  return message;
+}
+
 std::uint64_t run_store::dispatch(step_number number, const step_request& request,
                                   const journal_step& earlier) {
   if (request.kind == step_kind::sleep || request.kind == step_kind::signal) return 0;
@@ -155,18 +179,9 @@ std::uint64_t run_store::dispatch(step_number number, const step_request& reques
     name = acquire_name;
     payload = encode_value(run_note{.max = request.limit});
   }
-  if (request.kind == step_kind::child) {
+  if (request.kind == step_kind::child || detaches_child(request)) {
     name = start_child_name;
-    if (earlier.id != 0 && backend.supports(codec::feature::step_repair) &&
-        may_have_started_child(journal, number)) {
-      payload.clear();  // without an input, it can only be retried
-    }
-    const bool reuses_key = !payload.empty() && journal.reuses_keys();
-    payload = encode_value(child_message{.id = reuses_key ? 0 : earlier.id,
-                                         .parent_type = std::string(definition.name),
-                                         .parent_key = backend.key(),
-                                         .is_failed = reuses_key || earlier.id != 0,
-                                         .payload = raft::bytes(std::move(payload))});
+    payload = encode_value(message_to_child(number, request, earlier));
   }
   const auto& to = require_in_program(app.find_actor(type), type);
   if (awaits_other_run(request)) {
@@ -218,6 +233,7 @@ void run_store::cancel_step(step_number number) {
 }
 
 void run_store::cancel_child(const journal_step& child) {
+  if (is_strict()) journal.header().mark(run_mark::lost_work);
   send_to_run(child.request.type, child.request.key, cancel_child_name, {.id = child.id});
 }
 

@@ -31,7 +31,8 @@ class run_store {
   [[nodiscard]] bool has_started_enough() const;
   /// Whether the step's result fits into the journal, with its reserve.
   [[nodiscard]] bool has_room_for_result(std::size_t bytes) const;
-  /// Whether the run was cancelled under the rule `stop`.
+  [[nodiscard]] bool is_strict() const { return journal.header().has(run_mark::strict); }
+  /// Whether the run was cancelled under the rule `stop` or `strict`.
   [[nodiscard]] bool is_stopping() const {
     return journal.cancellation().number != 0 && journal.totals().options == stop_options;
   }
@@ -60,6 +61,8 @@ class run_store {
   // `earlier` is the step, if it is repeated.
   std::uint64_t start_effect(step_number number, const step_request& request,
                              const journal_step& earlier, const effect_permit& permit);
+  [[nodiscard]] child_message message_to_child(step_number number, const step_request& request,
+                                               const journal_step& earlier);
   std::uint64_t dispatch(step_number number, const step_request& request,
                          const journal_step& earlier = {});
 

@@ -36,9 +36,12 @@ bool admits(const journal& to, std::string_view name, std::size_t bytes, std::si
 }
 
 void append_signal(journal& to, const context_backend& backend, std::string_view name,
-                   std::string_view payload) {
-  to.append(
-      {.kind = record_kind::signal, .time_ms = backend.now_ms(), .name = name, .value = payload});
+                   std::string_view payload, std::uint32_t flags = 0) {
+  to.append({.kind = record_kind::signal,
+             .flags = flags,
+             .time_ms = backend.now_ms(),
+             .name = name,
+             .value = payload});
 }
 
 void report_signal(context_backend& backend, std::string_view name, std::string_view payload) {
@@ -52,7 +55,7 @@ raft::unexpected<error> too_many_signals(std::string why) {
 }  // namespace
 
 raft::expected<bool, error> add_signal(journal& to, context_backend& backend, std::string_view name,
-                                       std::string_view payload) {
+                                       std::string_view payload, std::uint32_t flags) {
   auto& all = to.header().waiting;
   auto queue = std::ranges::find(all, name, &waiting_signals::name);
   const bool may_wait = backend.sender() != nullptr && to.form() != journal_form::single_field;
@@ -78,7 +81,7 @@ raft::expected<bool, error> add_signal(journal& to, context_backend& backend, st
   if (!to.has_room(name.size() + payload.size())) {
     return too_many_signals(run_is_full(to, "the signal"));
   }
-  append_signal(to, backend, name, payload);
+  append_signal(to, backend, name, payload, flags);
   return true;
 }
 
@@ -107,10 +110,26 @@ std::vector<std::string_view> admit_waiting_signals(journal& to, context_backend
   return names;
 }
 
-void report_queued_signals(journal& of, context_backend& backend) {
-  for (const auto& one : of.signals()) {
-    if (!one.is_taken) report_signal(backend, one.name, of.payload_of(one));
+bool report_queued_signals(journal& of, context_backend& backend) {
+  bool starts_next_run = false;
+  for (const auto& one : queued_signal_records(of)) {
+    starts_next_run = starts_next_run || one.has(record_flag::reuses_keys);
+    if (!one.has(record_flag::reuses_keys)) report_signal(backend, one.name, one.value);
   }
+  return starts_next_run;
+}
+
+std::vector<run_record> queued_signal_records(journal& of, std::uint32_t flags) {
+  std::vector<run_record> records;
+  for (const auto& one : of.signals()) {
+    if (one.is_taken || (of.flags_of(one) & flags) != flags) continue;
+    records.push_back({.kind = record_kind::signal,
+                       .flags = of.flags_of(one),
+                       .time_ms = one.arrived.time_ms,
+                       .name = one.name,
+                       .value = of.payload_of(one)});
+  }
+  return records;
 }
 
 void report_waiting_signals(journal& of, context_backend& backend) {

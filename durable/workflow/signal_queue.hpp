@@ -25,14 +25,17 @@ inline constexpr std::string_view unread_signal_reason =
 
 /// Returns whether it is in the journal now. A client's signal never waits. Error: too_large.
 raft::expected<bool, error> add_signal(journal& to, context_backend& backend, std::string_view name,
-                                       std::string_view payload);
+                                       std::string_view payload, std::uint32_t flags = 0);
 /// Whether admit_waiting_signals() is worth a command.
 bool has_signals_to_admit(const journal& to, const context_backend& backend);
 /// Returns the names of those that it has moved into the journal.
 std::vector<std::string_view> admit_waiting_signals(journal& to, context_backend& backend);
 
 /// Makes dead letters of a finished run's queued signals. They stay in the journal, for `retry`.
-void report_queued_signals(journal& of, context_backend& backend);
+/// It leaves out those that start the next run, and returns whether there are any.
+bool report_queued_signals(journal& of, context_backend& backend);
+/// The records with which another journal continues the queue, if they have all these flags.
+std::vector<run_record> queued_signal_records(journal& of, std::uint32_t flags = 0);
 /// Likewise for a batch of those that wait, which it removes.
 void report_waiting_signals(journal& of, context_backend& backend);
 

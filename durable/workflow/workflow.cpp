@@ -86,6 +86,11 @@ std::uint32_t workflow::start_child(const durable::type_info& child, std::string
   return replay_.post(durable::step_kind::child, child, key, type, input);
 }
 
+std::uint32_t workflow::detach(const durable::type_info& child, std::string_view key,
+                               const durable::type_info& type, const void* input) {
+  return replay_.detach(child, key, type, input);
+}
+
 std::uint32_t workflow::start_effect(const durable::type_info& type, const void* request,
                                      const durable::type_info& returned, const step_limit* limit) {
   return replay_.effect(type, request, returned, limit);

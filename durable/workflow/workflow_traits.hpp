@@ -19,8 +19,9 @@ template <class W>
 concept has_cancellation_rule =
     std::is_same_v<std::remove_cv_t<decltype(W::cancellation)>, cancellation_rule>;
 template <class W>
-concept has_constant_cancellation_rule =
-    requires { typename std::integral_constant<cancellation_rule, W::cancellation>; };
+concept has_constant_cancellation_rule = requires {
+  typename std::integral_constant<cancellation_rule, W::cancellation>;
+};
 
 template <class W>
 constexpr cancellation_rule cancellation_rule_of([[maybe_unused]] cancellation_rule rule_of_app) {
@@ -53,7 +54,9 @@ struct run_signature<Result (*)(workflow&, Input)> {
 };
 
 template <class W>
-concept workflow_type = requires { typename run_signature<decltype(&W::run)>::input; };
+concept workflow_type = requires {
+  typename run_signature<decltype(&W::run)>::input;
+};
 template <workflow_type W>
 inline constexpr bool is_workflow_type<W> = true;
 
@@ -65,13 +68,17 @@ using run_result_t = typename run_signature<decltype(&W::run)>::result;
 template <class W>
 struct signals_of : std::type_identity<list<>> {};
 template <class W>
-  requires requires { typename W::signals; }
+requires requires {
+  typename W::signals;
+}
 struct signals_of<W> : std::type_identity<typename W::signals> {};
 
 template <class Request>
 struct effect_result_of : std::type_identity<void> {};
 template <class Request>
-  requires requires { typename Request::result; }
+requires requires {
+  typename Request::result;
+}
 struct effect_result_of<Request> : without_outcome<typename Request::result> {};
 
 inline constexpr std::string_view run_status_suffix = "_run_status";
@@ -104,7 +111,8 @@ struct run_status : run_summary {
   TROUPE_NAMED_FIELDS(run_status, run_status_name<W>.data(), "phase", phase, "version", version,
                       "error", error, "cancel_requested", cancel_requested, "started_ms",
                       started_ms, "ended_ms", ended_ms, "steps", steps, "queued_signals",
-                      queued_signals, "waiting_for", waiting_for, "result", result)
+                      queued_signals, "waiting_for", waiting_for, "result", result, "troupe_undone",
+                      undone)
 };
 template <declares_progress W>
 struct run_status<W> : run_summary {
@@ -114,7 +122,7 @@ struct run_status<W> : run_summary {
                       "error", error, "cancel_requested", cancel_requested, "started_ms",
                       started_ms, "ended_ms", ended_ms, "steps", steps, "queued_signals",
                       queued_signals, "waiting_for", waiting_for, "result", result, "progress",
-                      progress)
+                      progress, "troupe_undone", undone)
 };
 
 template <class W>

@@ -3,6 +3,7 @@
 #include <limits>
 
 #include "durable/encoding/json.hpp"
+#include "durable/encoding/start_signal.hpp"
 #include "durable/shard/types/result_check.hpp"
 #include "durable/trace_link.hpp"
 #include "durable/workers/table_json.hpp"
@@ -44,7 +45,7 @@ const durable::schema_type* payload_type(const durable::schema& active,
   }
   const auto type = active.actors.find(item.actor.type);
   if (type == active.actors.end()) return nullptr;
-  const auto found = type->second.handlers.find(item.name);
+  const auto found = type->second.handlers.find(durable::handler_behind(item.name));
   return found == type->second.handlers.end() ? nullptr : &found->second.message;
 }
 

@@ -48,7 +48,9 @@ completion respond_to_operation(const exchange_ptr& call, Describe describe) {
 
 completion respond_with_count(const exchange_ptr& call) {
   return respond_to_operation<durable::control_reply>(call, [](const durable::control_reply& done) {
-    return nlohmann::ordered_json{{"count", done.count}};
+    nlohmann::ordered_json out{{"count", done.count}};
+    if (done.was_absent) out["not_found"] = true;
+    return out;
   });
 }
 

@@ -30,10 +30,12 @@ std::string without_run_name(std::string message, const durable::actor_address& 
 }
 
 durable::shard_command command_for_run(run_operation operation, const durable::actor_address& run,
-                                       const durable::hosted_app& app, const std::string& user) {
+                                       const durable::hosted_app& app, const std::string& user,
+                                       bool reaches_finished) {
   using action = durable::actor_action;
   if (operation == run_operation::terminate) {
-    return durable::control_command{action::terminate_run, run};
+    return durable::control_command{action::terminate_run, run,
+                                    reaches_finished ? "" : "unfinished"};
   }
   if (operation == run_operation::retry) return durable::control_command{action::retry_run, run};
   if (operation == run_operation::retry_now) {
@@ -73,6 +75,11 @@ class run_batch : public std::enable_shared_from_this<run_batch> {
     return operation_ == run_operation::cancel || operation_ == run_operation::resume;
   }
 
+  /// A finished run may have left children on purpose, so it must be named by its key or phase.
+  [[nodiscard]] bool reaches_finished() const {
+    return !filter_.key.empty() || durable::run_phase::is_final(filter_.phase);
+  }
+
   /// Only the engine knows whether a failed run has left steps that a cancellation stops.
   [[nodiscard]] bool may_stop_steps(const found_run& found) const {
     return operation_ == run_operation::cancel && found.phase == durable::run_phase::failed &&
@@ -91,7 +98,10 @@ class run_batch : public std::enable_shared_from_this<run_batch> {
   void send(const found_run& found) {
     const durable::actor_address run{filter_.type, found.key};
     // A call that waits for a worker would count as a success.
-    if (is_call() && durable::run_phase::is_final(found.phase) && !may_stop_steps(found)) {
+    const bool needs_unfinished =
+        is_call() ? !reaches_finished() || !may_stop_steps(found)
+                  : operation_ == run_operation::terminate && !reaches_finished();
+    if (needs_unfinished && durable::run_phase::is_final(found.phase)) {
       const auto name = "run " + run.type + '/' + durable::printable(run.key);
       return note_failure(run, {error_code::refused,
                                 name + " has already " + found.phase,
@@ -103,7 +113,8 @@ class run_batch : public std::enable_shared_from_this<run_batch> {
         std::max(std::chrono::milliseconds{1},
                  std::chrono::ceil<std::chrono::milliseconds>(deadline_ - clock::now()));
     ++in_flight_;
-    app_->propose(app_->shard_of(run), command_for_run(operation_, run, *app_, call_->user()),
+    app_->propose(app_->shard_of(run),
+                  command_for_run(operation_, run, *app_, call_->user(), reaches_finished()),
                   options, [self = shared_from_this(), run](const result& r) {
                     self->call_->post([self, run, r] { self->receive(run, r); });
                   });

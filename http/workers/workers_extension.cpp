@@ -219,6 +219,9 @@ or_refusal<bool> read_hints(const request& r, durable::worker_exchange& into) {
   const auto blocked_ms = read_number(*query, "blocked_ms", 1, UINT64_MAX, 0);
   if (!bytes || !blocked_ms) return raft::unexpected((bytes ? blocked_ms : bytes).error());
   into.held_bytes_max = *bytes;
+  const auto sdk_level = read_number(*query, "sdk_level", 1, UINT32_MAX, 0);
+  if (!sdk_level) return raft::unexpected(sdk_level.error());
+  into.sdk_level = static_cast<std::uint32_t>(*sdk_level);
   const auto text = [&](const char* name) { return query->values.find(name).value_or(""); };
   into.checked_types = text("check");
   if (into.checked_types.size() > durable::checked_types_bytes_max) into.checked_types = "*";
@@ -263,7 +266,8 @@ void begin_exchange(const exchange_ptr& call, const app_ptr& app, durable::parse
                                                        .held_bytes_max = request.held_bytes_max,
                                                        .blocked = request.blocked,
                                                        .keeps_runs = request.keeps_runs,
-                                                       .served_types = request.served_types},
+                                                       .served_types = request.served_types,
+                                                       .sdk_level = request.sdk_level},
                                                       std::move(parsed.problems),
                                                       fidelity_of(call->request(), *host)});
   const bool may_wait = request.capacity != 0 || request.wants_own_runs;

@@ -116,7 +116,10 @@ outcome operate_actor(session& s, const actor_arguments& given, const std::strin
   if (!given.timer.empty()) target += "&timer=" + http::percent_encode(given.timer);
   const auto reply = send_for_json(s, {"POST", target, {}, {}, true});
   if (!reply) return raft::unexpected<failure>(reply.error());
-  auto text = printable(done + ' ' + given.type + '/' + given.key);
+  const auto name = given.type + '/' + given.key;
+  auto text = printable(reply->value("not_found", false)
+                            ? "there is no actor " + name + "; check its type and key"
+                            : done + ' ' + name);
   if (reply->at("count") != 0) {
     text += "; items removed from its inbox: " + cell(reply->at("count"));
   }

@@ -167,8 +167,13 @@ void print_run(const json& run) {
   constexpr std::size_t outcome_columns_max = 60;
   std::cout << "phase: " << cell(run.at("phase"))
             << (run.at("cancel_requested").get<bool>() ? ", cancellation requested" : "")
+            << (run.value("undone", false) ? ", undone" : "")
             << "\nversion: " << cell(run.at("version"))
             << "\ninput: " << printable(cell(run.at("input"))) << '\n';
+  if (const auto pause = run.value("pause", json()); !pause.is_null()) {
+    std::cout << "paused: " << printable(cell(pause.at("reason"))) << ", since "
+              << utc_cell(pause.at("since_ms")) << '\n';
+  }
   if (!run.at("result").is_null()) {
     std::cout << "result: " << printable(run.at("result").dump()) << '\n';
   }
@@ -243,6 +248,25 @@ void add_effect_attempts(session& s, const actor_arguments& given, json& steps) 
   }
 }
 
+/// The run's own pause, or else that of its workflow or app. Like the attempts, these are only for
+/// administrators.
+json pause_of_run(session& s, const actor_arguments& given) {
+  const auto actor = send_for_values(s, {"GET", given.target(), {}, {}, true});
+  if (actor && !actor->value("pause", json()).is_null()) return actor->at("pause");
+  const auto all = send_for_json(s, {"GET", "/admin/v1/apps", {}, {}});
+  if (!all) return {};
+  for (const auto& app : all->at("apps")) {
+    if (app.at("name") != given.app) continue;
+    for (const auto& pause : app.value("paused_types", json::array())) {
+      const bool is_of_app = pause.at("type").is_null();
+      if (!is_of_app && pause.at("type") != given.type) continue;
+      return {{"reason", is_of_app ? "with its app" : "with its workflow"},
+              {"since_ms", pause.at("since_ms")}};
+    }
+  }
+  return {};
+}
+
 outcome show_run(session& s, const run_arguments& given) {
   if (auto found = require_workflow(s, given); !found) return found;
   auto run = send_to_run(s, given, "status");
@@ -260,6 +284,7 @@ outcome show_run(session& s, const run_arguments& given) {
     from = page->at("next");
   }
   add_effect_attempts(s, given, steps);
+  if (auto pause = pause_of_run(s, given); !pause.is_null()) (*run)["pause"] = std::move(pause);
   if (s.output == output_format::json) return report(s, *run, {});
   print_run(*run);
   return {};
@@ -283,10 +308,10 @@ outcome report_phase(session& s, const run_arguments& given, const std::string& 
 
 outcome command_run(session& s, const run_arguments& given) {
   if (auto found = require_workflow(s, given); !found) return found;
-  if (const auto sent = send_to_actor(s, given); !sent) {
-    return raft::unexpected<failure>(sent.error());
-  }
-  return report_phase(s, given, confirmation_of(given.name));
+  const auto sent = send_to_actor(s, given);
+  if (!sent) return raft::unexpected<failure>(sent.error());
+  if (given.name != "start-again") return report_phase(s, given, confirmation_of(given.name));
+  return report_phase(s, given, *sent == true ? "began a new run; " : "began no new run; ");
 }
 
 std::string operation_target(const run_arguments& given, const std::string& type) {
@@ -427,6 +452,9 @@ void add_workflow_commands(CLI::App& app, command& selected) {
   add("show", "show a run's status and steps", show_run);
   const auto [start, started] = add("start", "start a run", command_run);
   start->add_option("message", started->message, "its input as JSON; - reads stdin (default {})");
+  start->add_flag_callback(
+      "--reuse-key", [given = started] { given->name = "start-again"; },
+      "begin a new run if the one with this key has ended");
   const auto [signal, signalled] = add("signal", "send a signal to a run", command_run);
   signal->add_option("name", signalled->name, "the signal")->required();
   signal->add_option("message", signalled->message,

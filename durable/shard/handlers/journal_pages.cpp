@@ -136,6 +136,8 @@ class journal_pager {
         if (cursor_.records == 0 && backend_.supports(codec::feature::extended_records)) {
           record.flags |= record_flag::level_5;
           if (backend_.supports(codec::feature::run_endings)) record.flags |= record_flag::level_6;
+          if (backend_.supports(codec::feature::strict_runs)) record.flags |= record_flag::level_7;
+          if (journal_.header().has(run_mark::strict)) record.flags |= record_flag::strict;
         }
         ++cursor_.records;
         if (record.kind == record_kind::end) continue;

@@ -204,7 +204,7 @@ const handler_definition* work_run::handler_of(const work_item& item) const {
   const auto* type = scope_.app.find_actor(item.actor.type);
   if (type == nullptr) return nullptr;
   if (awaits_cpp_run(scope_.app, item)) return type->find_handler(wake_name);
-  const auto* named = type->find_handler(item.name);
+  const auto* named = type->find_handler(handler_behind(item.name));
   if (named != nullptr || item.kind != work_kind::response) return named;
   return type->find_handler(any_response_name);
 }
@@ -231,7 +231,8 @@ raft::expected<run_result, pause_reason> work_run::run_item(const work_item& ite
                     {.message = item.payload,
                      .request_id = item.id,
                      .failure = item.failure,
-                     .has_thrown = item.has_thrown()});
+                     .has_thrown = item.has_thrown(),
+                     .reuses_key = item.name == start_again_name});
   } else if (worker_.given == nullptr) {
     result = invoke_engine(run, item);
   } else {
@@ -436,7 +437,7 @@ void work_run::discard(const work_item& item, bool is_deleted) {
     lost.payload.clear();
     if (w_.supports(codec::feature::lasting_item_keys)) {
       lost.effect_key.clear();  // it is another item
-    lost.failure = {error_code::outcome_unknown, "an operator purged the response", {}};
+      lost.failure = {error_code::outcome_unknown, "an operator purged the response", {}};
     }
     return messages_.push(std::move(lost));
   }

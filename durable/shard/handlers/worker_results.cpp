@@ -215,7 +215,8 @@ bool work_run::adopt_first(const turn_basis& basis, const item_result& given) {
   const auto fault =
       given.how != result_kind::returned
           ? error{}
-          : check_result(scope_.running(), basis.actor.type, has_value ? first.name : "", given);
+          : check_result(scope_.running(), basis.actor.type, has_value ? first.name : "", given,
+                         w_.supports(codec::feature::sent_key_reuse));
   const bool is_valid = fault.code == error_code::ok;
   // A newer worker runs it again.
   if (!is_valid && basis.version < scope_.running().version) return false;

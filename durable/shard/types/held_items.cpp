@@ -4,6 +4,7 @@
 #include <set>
 
 #include "codec/feature.hpp"
+#include "durable/encoding/start_signal.hpp"
 #include "durable/encoding/unknown_fields.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/timer_table.hpp"
@@ -40,7 +41,7 @@ std::string lacked_for_item(const state_view& view, shard_mode mode, const schem
                             const work_item& item) {
   if (item.failed_ms >= earlier.version) {
     const auto user = item.kind == work_kind::response ? "the response to " + item.name
-                      : is_place_of_timer(item) ? "a timer"
+                      : is_place_of_timer(item)        ? "a timer"
                                                 : "handler " + item.actor.type + '.' + item.name;
     return "a field or enum value in data that " + user + " uses";
   }
@@ -51,7 +52,7 @@ std::string lacked_for_item(const state_view& view, shard_mode mode, const schem
   const bool is_response = item.kind == work_kind::response;
   const auto& type = is_response ? item.sender.type : item.actor.type;
   auto name = "handler " + type + '.' + item.name;
-  const auto handler = find_handler(earlier, type, item.name);
+  const auto handler = find_handler(earlier, type, handler_behind(item.name));
   if (!handler) return name;
   if (item.failure.code != error_code::ok) return {};
   const auto found =

@@ -3,8 +3,10 @@
 #include "codec/feature.hpp"
 #include "durable/app_definition.hpp"
 #include "durable/encoding/schema_lookup.hpp"
+#include "durable/encoding/start_signal.hpp"
 #include "durable/protocol_fields.hpp"
 #include "durable/shard/queues/schedule.hpp"
+#include "durable/workflow/live_schema.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -16,8 +18,12 @@ error check_named(std::string_view name, const schema& active, const schema_type
   return why;
 }
 
-error check_message(const schema& active, std::string_view type, const worker_action& action) {
-  const auto handler = find_handler(active, type, action.name);
+error check_message(const schema& active, std::string_view type, const worker_action& action,
+                    bool may_reuse_keys = false) {
+  const bool may_start =
+      may_reuse_keys && action.kind == action_kind::send && is_live_type(active, type);
+  const auto handler =
+      find_handler(active, type, may_start ? handler_behind(action.name) : action.name);
   if (!handler) return handler.error();
   if ((*handler)->is_query) {
     return {error_code::invalid_argument, "name: " + action.name + " is a query", {}};
@@ -90,12 +96,13 @@ std::string schedule_of(const worker_action& timer) {
   return timer.cron.empty() ? "" : "cron " + timer.cron;
 }
 
-error check_action(const schema& active, std::string_view type, const worker_action& action) {
+error check_action(const schema& active, std::string_view type, const worker_action& action,
+                   bool may_reuse_keys) {
   switch (action.kind) {
     case action_kind::send:
     case action_kind::request:
       return first_of(check_key("the receiver's key", action.to.key),
-                      check_message(active, action.to.type, action));
+                      check_message(active, action.to.type, action, may_reuse_keys));
     case action_kind::set_timer:
       if (const auto schedule = schedule_of(action); !schedule.empty()) {
         if (const auto due = next_due_ms(schedule, 0, 0); !due) return due.error();
@@ -123,7 +130,7 @@ error check_action(const schema& active, std::string_view type, const worker_act
 }
 
 error check_result(const schema& active, std::string_view type, std::string_view handler,
-                   const item_result& given) {
+                   const item_result& given, bool may_reuse_keys) {
   const auto actor = find_actor(active, type);
   if (!actor) return actor.error();
   error why;
@@ -136,7 +143,7 @@ error check_result(const schema& active, std::string_view type, std::string_view
   }
   for (auto at = given.actions.begin(); why.code == error_code::ok && at != given.actions.end();
        ++at) {
-    why = check_action(active, type, *at);
+    why = check_action(active, type, *at, may_reuse_keys);
   }
   return why;
 }

@@ -26,10 +26,11 @@ std::string schedule_of(const worker_action& timer);
 
 /// For an actor of this type. Errors: invalid_argument, too_large.
 [[nodiscard]] error check_action(const schema& active, std::string_view type,
-                                 const worker_action& action);
+                                 const worker_action& action, bool may_reuse_keys = true);
 /// For a result that has returned. `handler` is empty if the value is not used.
 [[nodiscard]] error check_result(const schema& active, std::string_view type,
-                                 std::string_view handler, const item_result& given);
+                                 std::string_view handler, const item_result& given,
+                                 bool may_reuse_keys = true);
 
 /// The error of a handler whose result has this fault.
 error invalid_result(const error& fault);

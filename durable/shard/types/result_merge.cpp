@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "durable/encoding/exact_merge.hpp"
+#include "durable/encoding/start_signal.hpp"
 #include "durable/shard/types/actor_tables.hpp"
 
 namespace troupe::durable {
@@ -56,7 +57,7 @@ std::optional<item_result> merge_result(const state_view& view, const schema& ea
     if (action.kind <= action_kind::set_timer) {
       const auto& to =
           action.kind == action_kind::set_timer ? type : earlier.actors.at(action.to.type);
-      merge.add(to.handlers.at(action.name).message, action.payload);
+      merge.add(to.handlers.at(std::string(handler_behind(action.name))).message, action.payload);
     } else if (action.kind >= action_kind::put_row && !destroys) {
       merge_row_action(merge, rows, type.tables.at(action.name), action);
       bytes = std::max(bytes, action.payload.size());

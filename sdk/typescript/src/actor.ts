@@ -180,6 +180,11 @@ export class Actor<D extends ActorDeclaration = ActorDeclaration> {
     }
   }
 
+  /** @internal Decodes the result of a handler. `decode` reads what its schema has. */
+  decodeResult(_name: string, json: unknown, decode: (known: unknown) => unknown): unknown {
+    return decode(json);
+  }
+
   /** @internal Decodes an event for a watcher. */
   decodeEvent(json: unknown): unknown {
     return this.event.decode(json);

@@ -63,7 +63,7 @@ export class Cancelled extends StepFailed {
   }
 }
 
-/** Under the rule "stop": the run was cancelled. If nothing catches this, the run has failed. */
+/** Under the rule "strict" or "stop": the run was cancelled. A strict run fails even if caught. */
 export class RunCancelled extends Error {
   override name = "RunCancelled";
 

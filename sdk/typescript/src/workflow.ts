@@ -81,7 +81,10 @@ export type OutcomeOut<W> = Value<ResultSchema<W>>;
 export type ProgressIn<W> = W extends { progress: infer S } ? Given<S> : never;
 type WithProgress<W> = W extends { progress: infer S } ? { progress: z.output<S> | null } : unknown;
 export type Status<W> =
-  z.output<typeof status> & { result: OutcomeOut<W> | null } & WithProgress<W>;
+  z.output<typeof status> & { result: OutcomeOut<W> | null } & WithProgress<W> & {
+    /** Only if the run has ended, and has undone its steps. */
+    undone?: true;
+  };
 
 /** A change of a run's phase or progress, or a value that an attempt has published. */
 export interface RunEvent {
@@ -126,6 +129,13 @@ export class Workflow<W extends WorkflowDeclaration = WorkflowDeclaration>
       state, event: event.extend({ ...progress }), api, queries, internal, responses, ...options,
     };
     super(name, declaration as unknown as RunDeclaration<W>);
+  }
+
+  /** @internal No schema has `undone`, because adding it would force a new version on each app. */
+  override decodeResult(name: string, json: unknown, decode: (known: unknown) => unknown): unknown {
+    if (name !== "status") return decode(json);
+    const { undone, ...known } = json as { undone?: boolean };
+    return undone ? { ...decode(known) as object, undone } : decode(json);
   }
 
   /** @internal The server adds the further fields to the registered type. */

@@ -125,7 +125,7 @@ class App(AppDefinition):
                  cancellation: Cancellation | None = None,
                  shard_separator: str | None = None, progress: object = None) -> Any:
         """Declares a workflow: an `async` function whose parameters after `w` are its input.
-        With `cancellation="stop"`, a cancelled run starts no further step, and undoes its work.
+        With `cancellation="strict"`, a run is either done or undone, together with its children.
         `progress` is the type that `w.set_progress` takes."""
         def declare(function: Callable[..., Any]) -> WorkflowType[Any, Any]:
             declared: WorkflowType[Any, Any] = WorkflowType(

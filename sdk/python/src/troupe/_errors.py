@@ -135,12 +135,13 @@ class StepFailed(Exception):
 
 
 class Cancelled(StepFailed):
-    """The run was cancelled. Raised once, by a wait for a sleep, a signal or a child, unless the
-    workflow has `cancellation="stop"`."""
+    """The run was cancelled. Raised once, by a wait for a sleep, a signal or a child, under the
+    default rule `cancellation="interrupt"`."""
 
 
 class RunCancelled(Exception):
-    """A run with `cancellation="stop"` was cancelled. Raised by every step that is not shielded."""
+    """A run with the rule "strict" or "stop" was cancelled. Raised by every step that is not
+    shielded. A strict run fails even if its function catches this."""
 
 
 class StepTimeout(StepFailed, TimeoutError):

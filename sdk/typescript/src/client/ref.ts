@@ -208,7 +208,7 @@ export class ActorRef<D extends ActorDeclaration> {
     const checking = kind === "api" ? guard.checkCommand?.(this.#address) : undefined;
     if (checking) await checking;
     const { json, cursor } = await this.#post(name, params, options, { ...result.headers });
-    return { value: result.decode(json), cursor };
+    return { value: this.type.decodeResult(name, json, (known) => result.decode(known)), cursor };
   }
 
   /** @internal A query that the node may hold for up to `seconds`. */
@@ -255,6 +255,8 @@ export class ActorRef<D extends ActorDeclaration> {
 }
 
 export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
+  #hasStarted = false;
+
   /** Starts the run. A repeat with the same input changes nothing. */
   start(input: InputIn<W>, options: Reusing): Promise<boolean>;
   start(input: InputIn<W>, options?: StartOptions): Promise<void>;
@@ -262,6 +264,7 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
     const { reuseKey, ...options } = given;
     if (reuseKey) return this.#start("", this.#encode("start", input), given);
     await this.request("start", input, options);
+    this.#hasStarted = true;
   }
 
   async signal<N extends keyof Signals<W> & string>(
@@ -294,6 +297,7 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
     const name = `${reuseKey ? "start-again" : "start"}${suffix}`;
     try {
       const { json } = await this.postText(name, body, true, options);
+      this.#hasStarted = true;
       return reuseKey ? (json as { started: boolean }).started : undefined;
     } catch (cause) {
       // As a node of an earlier release responds.
@@ -320,7 +324,7 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
 
   /**
    * Waits until the run has ended, by default without a timeout. A failed run throws `refused`
-   * with its error.
+   * with its error, and a deleted one with the reason `run_not_found`.
    */
   async result({ timeoutMs = Infinity, signal }: RequestOptions = {}): Promise<OutcomeOut<W>> {
     const deadline = this.network.clock.now() + timeoutMs;
@@ -332,8 +336,10 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
     const [{ clock }, { deadline }] = [this.network, goal];
     // A held query takes a connection, while a watch shares one.
     let holds = !this.network.hasFewConnections;
+    let hasExisted = this.#hasStarted;
     for (let leftMs = timeoutMs; leftMs > 0; leftMs = deadline - clock.now()) {
-      const seconds = holds ? Math.floor(Math.min(leftMs, POLL_MS) / 1000) : 0;
+      // A held query would not show that the run had existed meanwhile.
+      const seconds = holds && hasExisted ? Math.floor(Math.min(leftMs, POLL_MS) / 1000) : 0;
       const read = await this.hold("status", seconds, { timeoutMs: leftMs, signal })
         .catch((error) => {
           // The last query may have had too little time.
@@ -348,9 +354,17 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
       if (status.phase === "failed") {
         throw new TroupeError("refused", status.error, { reason: "run_failed" });
       }
-      if (hasWaited) continue;
+      if (hasExisted && !status.phase) {
+        const message = `${this.type.name}/${this.key} was deleted`;
+        throw new TroupeError("refused", message, { reason: "run_not_found" });
+      }
+      const isNew = !hasExisted && status.phase !== "";
+      hasExisted ||= isNew;
+      if (hasWaited || (isNew && holds)) continue;
       const waitMs = Math.min(deadline - clock.now(), 6 * POLL_MS);
-      if (!await this.#nextPhase(cursor, waitMs, signal)) holds = true;
+      const next = await this.#nextPhase(cursor, waitMs, signal);
+      hasExisted ||= next === "event";
+      holds ||= next === "forbidden";
     }
     throw this.timedOut("did not end", timeoutMs, await this.#explain(goal.status, signal));
   }
@@ -370,8 +384,10 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
     return first ? `${state}, and waits for ${first.kind} ${first.name}`.trim() : state;
   }
 
-  /** False without the permission to watch, which the status does not need. */
-  async #nextPhase(cursor: string, waitMs: number, signal?: AbortSignal): Promise<boolean> {
+  /** The caller may lack the permission to watch, which the status does not need. */
+  async #nextPhase(
+    cursor: string, waitMs: number, signal?: AbortSignal,
+  ): Promise<"event" | "none" | "forbidden"> {
     const done = new AbortController();
     const abort = (): void => done.abort();
     const cancel = this.network.clock.after(waitMs, abort);
@@ -379,15 +395,15 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
     try {
       signal?.throwIfAborted();
       for await (const { value } of this.watch({ cursor, signal: done.signal })) {
-        if (!value.step) break;
+        if (!value.step) return "event";
       }
-      return true;
+      return "none";
     } catch (error) {
       const code = error instanceof TroupeError ? error.code : "";
-      if (code === "cursor_expired") return true;
+      if (code === "cursor_expired") return "none";
       if (code !== "forbidden") throw error;
       await pause(this.network.clock, STATUS_PAUSE_MS, done.signal);
-      return false;
+      return "forbidden";
     } finally {
       cancel();
       signal?.removeEventListener("abort", abort);

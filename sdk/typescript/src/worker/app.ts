@@ -108,8 +108,8 @@ export class App {
   ): this {
     checkOptions(options, ["cancellation", "stepTimeoutMs"], type.name);
     const { cancellation = this.#options.cancellation } = options;
-    if (![undefined, "stop", "interrupt"].includes(cancellation)) {
-      throw new TypeError(`${type.name}: cancellation must be "stop" or "interrupt"`);
+    if (![undefined, "strict", "stop", "interrupt"].includes(cancellation)) {
+      throw new TypeError(`${type.name}: cancellation must be "strict", "stop" or "interrupt"`);
     }
     const implementations = implementWorkflow({
       type: type as unknown as Workflow,

@@ -56,9 +56,13 @@ export interface Context<D> extends QueryContext<D> {
   /** The actor that sent the message or response. */
   readonly sender: { readonly type: string; readonly key: string } | undefined;
 
-  /** Sends a message to an actor of this app. */
+  /**
+   * Sends a message to an actor of this app. For a workflow's `start`, `reuseKey` replaces a run
+   * that has ended, as for a nightly job. That needs feature level 7.
+   */
   send<T extends ActorDeclaration, N extends Commands<T>>(
-    type: Actor<T>, key: string, name: N, ...args: Args<T, N, [options?: { delayMs?: number }]>
+    type: Actor<T>, key: string, name: N,
+    ...args: Args<T, N, [options?: { delayMs?: number; reuseKey?: boolean }]>
   ): void;
   /** Sends a message, whose result or error goes to this actor's handler `respondTo`. */
   request<T extends ActorDeclaration, N extends Commands<T>>(
@@ -76,6 +80,11 @@ export interface Context<D> extends QueryContext<D> {
   publish(event: EventIn<D>): void;
   /** Deletes the actor's state, tables and timers, also those that this handler sets. */
   destroy(): void;
+}
+
+interface SendOptions {
+  delayMs?: number;
+  reuseKey?: boolean;
 }
 
 export interface TurnScope {
@@ -181,13 +190,16 @@ export class ItemContext {
   }
 
   send(
-    type: Actor, key: string, name: string, params?: unknown, options: { delayMs?: number } = {},
+    type: Actor, key: string, name: string, params?: unknown, options: SendOptions = {},
   ): void {
-    checkOptions(options, ["delayMs"], "c.send");
-    const { delayMs } = options;
+    checkOptions(options, ["delayMs", "reuseKey"], "c.send");
+    const { delayMs, reuseKey } = options;
+    if (reuseKey && name !== "start") {
+      throw new TypeError(`reuseKey is only for a workflow's "start", and not for "${name}"`);
+    }
     let text = this.#encode(type, key, name, params);
     if (delayMs !== undefined) text += `,"delay_ms":${milliseconds(delayMs, "delayMs")}`;
-    this.post("send", type.name, key, name, text);
+    this.post("send", type.name, key, reuseKey ? "start-again" : name, text);
   }
 
   request(

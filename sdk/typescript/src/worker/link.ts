@@ -9,7 +9,7 @@ import { parseJson } from "../values/json.js";
 import { type Connection, Timeout } from "./http.js";
 import type { Destination } from "./lease-list.js";
 import type { Platform } from "./platform.js";
-import type { ExchangeResponse, ReadResult } from "./protocol.js";
+import { SDK_LEVEL, type ExchangeResponse, type ReadResult } from "./protocol.js";
 import type { Registration } from "./registration.js";
 
 /** A new app responds when all its shards have leaders. */
@@ -64,9 +64,9 @@ export class Link {
     this.#path = `/workers/v1/${encodeURIComponent(app.name)}`;
     const hints = [
       maxBytes && `bytes_max=${maxBytes}`, app.checked && `check=${app.checked}`,
-      types && `types=${types}`,
+      types && `types=${types}`, `sdk_level=${SDK_LEVEL}`,
     ].filter(Boolean).join("&");
-    this.#turnsPath = `${this.#path}/turns${hints && `?${hints}`}`;
+    this.#turnsPath = `${this.#path}/turns?${hints}`;
     this.#app = app;
     this.#keepsRuns = options.keepRuns ?? false;
     this.#hasTypes = Boolean(types);

@@ -55,7 +55,13 @@ export interface RunRecord {
   cause?: FailureCause;
   may_have_run?: boolean;
   undoes?: boolean;
+  strict?: boolean;
+  undone?: boolean;
+  held?: boolean;
 }
+
+/** The highest feature level whose runs this SDK can replay. */
+export const SDK_LEVEL = 7;
 
 export type FailureCause = "error" | "timeout" | "lost" | "not_begun";
 

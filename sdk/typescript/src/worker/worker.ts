@@ -226,7 +226,7 @@ export class Worker {
     if ((this.#host.hasLiveRuns = this.#link.hasLiveRuns)) return true;
     if (this.#keepsRuns) throw needsLiveRuns("keepRuns");
     for (const { workflow } of types.values()) {
-      if (workflow?.cancellation !== "stop") continue;
+      if (!workflow?.cancellation || workflow.cancellation === "interrupt") continue;
       throw needsLiveRuns(`the option cancellation of ${workflow.type.name}`);
     }
     if (hasWorkflows) {
@@ -242,7 +242,7 @@ export class Worker {
       .join(", ");
     if (!names) return;
     this.#log.info(`troupe: cancel only interrupts one wait of ${names}; to stop and undo runs, ` +
-      'give the app or workflow the option cancellation: "stop", or else "interrupt"');
+      'give the app or workflow the option cancellation: "strict", or else "interrupt"');
   }
 
   async #serve(): Promise<void> {

@@ -142,3 +142,8 @@ export function implementWorkflow(code: WorkflowCode): Implementation[] {
       timeoutMs: code.stepTimeoutMs },
   ];
 }
+
+/** The name of a call that starts a run without a parent. */
+export const DETACH = "troupe_run_detach";
+/** The name of a child's step that undoes a completed child. */
+export const UNDO_CHILD = "troupe_run_undo";

@@ -7,10 +7,11 @@ import type {
 } from "../workflow.js";
 
 /**
- * What `cancel` does. "stop" makes every further step throw RunCancelled, unless it is shielded.
+ * How a run ends. Under "strict", it is either done or undone, together with its children. Like
+ * "stop", that makes every step after a `cancel` throw RunCancelled, unless it is shielded.
  * "interrupt" makes one wait for sleeps, signals or children throw Cancelled.
  */
-export type Cancellation = "stop" | "interrupt";
+export type Cancellation = "strict" | "stop" | "interrupt";
 
 type Commands<D> = Names<D, "api" | "internal">;
 
@@ -211,10 +212,20 @@ export interface WorkflowContext<W> extends StepStarter {
   sleep(ms: number): Step<null>;
   /** The oldest queued signal of this name. Only a wait that returns it consumes it. */
   signal<N extends keyof Signals<W> & string>(name: N): Step<z.output<Signals<W>[N]>>;
-  /** Starts another run, whose key must be free. */
+  /**
+   * Starts another run, whose key must be free. A strict run owns its child: if it is undone, so is
+   * the child, even after completing.
+   */
   child<C extends WorkflowDeclaration>(
     type: Workflow<C>, key: string, input: InputIn<C>,
   ): Step<OutcomeOut<C>>;
+  /**
+   * Like `child`, but the new run belongs to no other, and the step ends once it has started.
+   * `w.workflow(type, key).result()` waits for its result.
+   */
+  detachedChild<C extends WorkflowDeclaration>(
+    type: Workflow<C>, key: string, input: InputIn<C>,
+  ): Step<null>;
   workflow<C extends WorkflowDeclaration>(type: Workflow<C>, key: string): OtherRun<C>;
   /** Gives the index of the step that ended first, without throwing its error. */
   race(steps: readonly BaseStep<unknown>[]): Promise<number>;

@@ -14,7 +14,7 @@ const Example = workflow("Example", { input: z.object({}), result: z.string() })
 type Body = (w: rules.Workflow) => PromiseLike<unknown>;
 
 function deployed(body: Body, version = 1): App {
-  const app = new App("rules", { version, cancellation: "stop" });
+  const app = new App("rules", { version, cancellation: "strict" });
   app.workflow(Example, async (w) => String(await body(w)));
   return app;
 }

@@ -505,13 +505,15 @@ class AsyncRun(Generic[P, R]):
     async def follow(self) -> AsyncGenerator[RunStatus[R], None]:
         """The status now, and again after each change of phase or progress, until the run has
         ended. It may skip a brief state, and the last only if a new run takes the key at once.
-        Waits through outages.
+        Waits through outages. Raises Error "refused" if the run is deleted meanwhile.
 
             async for status in run.follow():
                 show(status.phase, status.progress)
         """
+        has_existed = bool(self._start_cursor)
         while True:
             read, _ = await self._read(math.inf)
+            has_existed = self._check_not_deleted(read.value, has_existed)
             yield read.value
             if read.value.phase in ("completed", "failed"):
                 return
@@ -520,12 +522,20 @@ class AsyncRun(Generic[P, R]):
                     # What an attempt publishes is no part of the status.
                     while all(each["value"].get("step") for each in await watch.next()):
                         pass
+                    has_existed = True
             except Error as error:
                 if error.code != "cursor_expired":
                     raise
 
+    def _check_not_deleted(self, status: RunStatus[R], has_existed: bool) -> bool:
+        """A run that does not exist has the same status as one that has yet to start."""
+        if has_existed and not status.phase:
+            raise Error("refused", f"the run {self._ref.key!r} was deleted", reason="run_not_found")
+        return bool(status.phase)
+
     async def result(self, timeout: timedelta | None = None) -> R:
-        """Waits for the end. Raises Error "refused" if the run has failed, or TimeoutError."""
+        """Waits for the end. Raises Error "refused" if the run has failed or is deleted, or
+        TimeoutError."""
         client = self._ref._client
         system = client._connection.system
         deadline = math.inf if timeout is None else system.monotonic() + seconds(timeout, "timeout")
@@ -534,11 +544,14 @@ class AsyncRun(Generic[P, R]):
         self._awaited_cursor = cursor
         if has_just_started and not client._holds_status:
             await self._wait_for_event(cursor, _SHORT_RUN_SECONDS, deadline - system.monotonic())
+        has_existed = bool(cursor)
         while True:
             began = system.monotonic()
-            wait = int(max(min(deadline - began, _WATCH_SECONDS), 0))
+            # A query that the node holds would not show that the run had existed meanwhile.
+            wait = int(max(min(deadline - began, _WATCH_SECONDS), 0)) if has_existed else 0
             read, was_held = await self._read(deadline - began, wait)
-            status = read.value
+            status, was_known = read.value, has_existed
+            has_existed = self._check_not_deleted(status, has_existed)
             if status.phase == "completed":
                 return cast(R, status.result)
             if status.phase == "failed":
@@ -547,11 +560,13 @@ class AsyncRun(Generic[P, R]):
             if left <= 0:
                 raise TimeoutError(f"the run {self._ref.key!r} is {status.phase or 'not started'}"
                                    + await self._explain(status))
+            if has_existed and not was_known:
+                continue
             if wait and status.phase:
                 client._holds_status = was_held
             # A node may also end the wait early, and this must not become a busy loop.
             if not was_held or system.monotonic() - began < wait / 10:
-                await self._wait_for_event(read.cursor, _WATCH_SECONDS, left)
+                has_existed |= await self._wait_for_event(read.cursor, _WATCH_SECONDS, left)
 
     async def watch(self, cursor: str | None = None) -> AsyncGenerator[Observed[RunEvent], None]:
         """Every event after `cursor`; by default since this object's `start`, or from now on.
@@ -577,15 +592,19 @@ class AsyncRun(Generic[P, R]):
                         return f", and waits for step {step['name']}: {step['error']}"
         return ", and waits for {kind} {name}".format_map(status.waiting_for[0]).rstrip()
 
-    async def _wait_for_event(self, cursor: str, wait: float, left: float) -> None:
+    async def _wait_for_event(self, cursor: str, wait: float, left: float) -> bool:
+        """Returns whether there was one."""
+        poll = self._ref._poll(cursor, max(min(wait, left), 0.001))
         try:
-            await self._ref._client._request(self._ref._poll(cursor, max(min(wait, left), 0.001)),
-                                             max(self._ref._timeout, left), is_query=True)
+            reply = await self._ref._client._request(poll, max(self._ref._timeout, left),
+                                                     is_query=True)
+            return bool(reply.body.get("events"))
         except Error as error:
             if error.code == "forbidden":  # The status needs no permission to watch.
                 await asyncio.sleep(max(min(_SHORT_RUN_SECONDS, left), 0))
             elif error.code != "cursor_expired":
                 raise
+            return False
 
     async def _read(self, timeout_min: float = 0,
                     wait: int = 0) -> tuple[Observed[RunStatus[Any]], bool]:

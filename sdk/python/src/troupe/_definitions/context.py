@@ -173,6 +173,12 @@ class Context:
         """Starts a run of a workflow of this app."""
         return Message(self._send(workflow.name, key, "start", workflow._input(args, kwargs)))
 
+    def start_again(self, workflow: WorkflowType[P, Any], key: str, /,
+                    *args: P.args, **kwargs: P.kwargs) -> Message:
+        """Like `start` with a client's option `reuse_key`: it replaces a run that has ended. Use
+        it for a key that recurs, such as that of a nightly job. Needs feature level 7."""
+        return Message(self._send(workflow.name, key, "start-again", workflow._input(args, kwargs)))
+
     def signal(self, workflow: WorkflowType[..., Any], key: str, signal: object) -> Message:
         """Sends a signal to a run."""
         return Message(self._send(workflow.name, key, *workflow._signal(signal)))

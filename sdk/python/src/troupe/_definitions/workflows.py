@@ -19,7 +19,7 @@ from .actors import ActorType, Catalog, Handler, signature_of
 
 P = ParamSpec("P")
 R = TypeVar("R", covariant=True)
-Cancellation = Literal["interrupt", "stop"]
+Cancellation = Literal["interrupt", "stop", "strict"]
 # Makes an actor of the released engine from its fields.
 Loader = Callable[["WorkflowType[..., Any]", dict[str, Any]], object]
 PAGE_MAX = 100
@@ -80,6 +80,7 @@ class RunStatus(Generic[R]):
     queued_signals: int
     waiting_for: list[dict[str, Any]]
     progress: Any = None  # The last value of `w.set_progress`, with the declared type.
+    undone: bool = False  # It has ended, and has undone its steps.
 
 
 def _stored(codec: Codec) -> Any:
@@ -107,8 +108,8 @@ class WorkflowType(Generic[P, R]):
                  progress: Any, load_run: Loader, load_step: Loader) -> None:
         if not inspect.iscoroutinefunction(function):
             raise misdeclared(function, "a workflow must be an async function")
-        if cancellation not in ("interrupt", "stop", None):
-            raise misdeclared(function, 'cancellation must be "interrupt" or "stop", not '
+        if cancellation not in ("interrupt", "stop", "strict", None):
+            raise misdeclared(function, 'cancellation must be "strict", "stop" or "interrupt", not '
                                         f"{cancellation!r}")
         self.name = name
         self.__doc__ = function.__doc__
@@ -169,7 +170,8 @@ class WorkflowType(Generic[P, R]):
                           for name in ("started_ms", "ended_ms"))
         return RunStatus(body["phase"], body["version"], result, body["error"],
                          body["cancel_requested"], started, ended, body["steps"],
-                         body["queued_signals"], body["waiting_for"], self._decode_progress(body))
+                         body["queued_signals"], body["waiting_for"], self._decode_progress(body),
+                         body.get("undone", False))
 
     def _decode_progress(self, body: dict[str, Any]) -> Any:
         return None if body.get("progress") is None else self._progress.decode(body["progress"])

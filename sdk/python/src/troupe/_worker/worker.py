@@ -23,6 +23,7 @@ from pydantic_core import to_json
 from .._definitions.app import AppDefinition
 from .._errors import Error, log
 from .._network.connection import EXACT_JSON, FORWARDED, Connection, is_transient
+from .._workflow.live.records import SDK_LEVEL
 from .._workflow.live.run import RunTurn
 from .._workflow.live.runs import Job, LiveRuns
 from .loop_watch import LoopWatch
@@ -110,6 +111,8 @@ class Worker:
         self._is_removed = False
         self._ready_file = os.environ.get("TROUPE_READY_FILE", "")
         self._hints: dict[str, Any] = {"bytes_max": max_bytes} if max_bytes else {}
+        if app._workflows:
+            self._hints["sdk_level"] = SDK_LEVEL
         if checked := ",".join(name for name, each in app._workflows.items() if each._needs_checks):
             self._hints["check"] = checked if len(checked) <= _CHECKED_BYTES_MAX else "*"
         if served := list_of_types(app, types):
@@ -480,15 +483,15 @@ class Worker:
     def _advise_on_cancellation(self) -> None:
         if names := [name for name, each in self._app._workflows.items() if not each._cancellation]:
             log.warning('cancelling a run of %s only interrupts one wait; give the app or the '
-                        'workflow cancellation="stop", or "interrupt" to keep that',
+                        'workflow cancellation="strict", or "interrupt" to keep that',
                         ", ".join(names))
 
     def _check_released_engine(self) -> None:
         workflows = self._app._workflows.values()
         cause = (f"version {self._app.version} of {self._app.name} uses the earlier workflow "
                  "engine; at feature level 4, raising the version changes that")
-        options = [f'cancellation="stop" of {each.name}' for each in workflows
-                   if each._cancellation == "stop"] + ["keep_runs"] * self._keep_runs
+        options = [f'cancellation="{each._cancellation}" of {each.name}' for each in workflows
+                   if each._cancellation in ("stop", "strict")] + ["keep_runs"] * self._keep_runs
         if options:
             raise _refusal(f"{options[0]} needs live runs, but {cause}")
         if workflows:

@@ -14,7 +14,7 @@ from .._definitions.context import Context, checked_key
 from .._definitions.workflows import RunStatus, WorkflowType
 from .._values.codecs import VOID, Codec, from_time_ms, text
 from .effects import Effect, RetryOptions, StepOptions
-from .steps import RUN_RESULT, Command, FunctionStep, Step, Winner, checked_workflow
+from .steps import DETACH, RUN_RESULT, Command, FunctionStep, Step, Winner, checked_workflow
 
 A = TypeVar("A")
 P = ParamSpec("P")
@@ -213,11 +213,20 @@ class Workflow(Steps):
 
     def child(self, workflow: WorkflowType[P, R], key: str, /,
               *args: P.args, **kwargs: P.kwargs) -> Step[R]:
-        """Starts a run of a workflow of this app, under a key that must be free."""
+        """Starts a run of a workflow of this app, under a key that must be free. A strict run
+        owns its child: if it is undone, so is the child, even after completing."""
         checked_workflow(self._engine.workflow._app, workflow)
         command = Command("child", workflow.name, workflow.name, checked_key(key),
                           workflow._start, args, kwargs, workflow._result)
         return self._engine.command(command)
+
+    def detached_child(self, workflow: WorkflowType[P, Any], key: str, /,
+                       *args: P.args, **kwargs: P.kwargs) -> Step[None]:
+        """Like `child`, but the new run belongs to no other, and the step ends once it has started.
+        `w.workflow(workflow, key).result()` waits for its result."""
+        checked_workflow(self._engine.workflow._app, workflow)
+        return self._engine.command(Command("call", DETACH, workflow.name, checked_key(key),
+                                            workflow._start, args, kwargs, VOID))
 
     @overload
     async def race(self, first: S, /, *others: S) -> S: ...

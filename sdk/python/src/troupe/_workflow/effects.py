@@ -21,6 +21,7 @@ LATENESS_MAX = timedelta(hours=11)
 _DELAY_MIN, _DELAY_MAX = timedelta(milliseconds=1), timedelta(hours=6)
 _TIMEOUT_MIN, _TIMEOUT_MAX = timedelta(milliseconds=100), timedelta(hours=24)
 _PERIOD_MAX = timedelta(days=31)
+_RETRY_PERIOD = timedelta(hours=12)
 
 
 @dataclass(frozen=True)
@@ -73,7 +74,7 @@ class Effect:
     retries: int | None = None
     retry_delay_min: timedelta = timedelta(seconds=1)
     retry_delay_max: timedelta = timedelta(minutes=10)
-    retry_period: timedelta = timedelta(hours=12)
+    retry_period: timedelta = _RETRY_PERIOD
     timeout: timedelta | None = None
     at_most_once: bool = False
     limit: Limit | None = None
@@ -184,6 +185,11 @@ class Effect:
     def is_exhausted(self, attempts: int) -> bool:
         """Whether no attempt may follow these, however they have ended."""
         return self.is_ordinary and self.retries is not None and attempts > self.retries
+
+    def is_at_limit(self, attempts: int, age: timedelta = timedelta(0)) -> bool:
+        """Whether its retries have reached a limit that the program has set."""
+        return (self.retries is not None and attempts > self.retries
+                or _RETRY_PERIOD != self.retry_period <= age)
 
     def has_retry(self, attempts: int, age: timedelta) -> bool:
         return age < self.retry_period and (self.retries is None or attempts <= self.retries)

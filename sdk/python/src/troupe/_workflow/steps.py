@@ -18,6 +18,8 @@ P = ParamSpec("P")
 T = TypeVar("T", covariant=True)
 Ts = TypeVarTuple("Ts")
 RUN_RESULT = "troupe_run_result"  # The name of a call that awaits another run.
+DETACH = "troupe_run_detach"  # Of a call that starts a run without a parent.
+UNDO_CHILD = "troupe_run_undo"  # Of a child's step that undoes a completed child.
 READING = "a query or the result of another run"
 
 

@@ -80,7 +80,7 @@ function describeDelivery({ run, steps }: Execution, delivery: Delivery): string
   const { step: number = 0, notice, isVoid, isPeek } = delivery;
   const { request, outcome } = steps[number - 1]?.entry ?? {};
   if (notice?.kind === "cancel") {
-    return run.journal.cancellation === "stop" ? "is cancelled" : "throws Cancelled";
+    return run.journal.stops ? "is cancelled" : "throws Cancelled";
   }
   if (!request || !outcome || isVoid || isPeek) return undefined;
   if (request.do === "signal") return `gets ${request.name} ${cut(outcome.text)}`;

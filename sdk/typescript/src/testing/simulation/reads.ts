@@ -112,9 +112,42 @@ function watchDates(): Undo[] {
   return [...undos, () => void (prototype.constructor = original)];
 }
 
+interface TemporalApi {
+  Now: { timeZoneId?(): unknown; timeZone?(): unknown };
+  Instant: {
+    fromEpochMilliseconds(ms: number): { toZonedDateTimeISO(zone: unknown): TemporalTime };
+  };
+}
+type TemporalTime = Record<"toPlainDateTime" | "toPlainDate" | "toPlainTime", () => unknown>;
+
+/** `Temporal.Now` reads the system's clock without `Date`. Earlier runtimes lack it. */
+function watchTemporal(): Undo[] {
+  const temporal = Reflect.get(globalThis, "Temporal") as TemporalApi | undefined;
+  if (!temporal) return [];
+  const { Now, Instant } = temporal;
+  const zoned = (timeMs: number, zone = Now.timeZoneId?.() ?? Now.timeZone?.()): TemporalTime =>
+    Instant.fromEpochMilliseconds(timeMs).toZonedDateTimeISO(zone);
+  const forms: Record<string, (timeMs: number, zone: unknown) => unknown> = {
+    instant: (timeMs) => Instant.fromEpochMilliseconds(timeMs),
+    zonedDateTimeISO: zoned,
+    plainDateTimeISO: (timeMs, zone) => zoned(timeMs, zone).toPlainDateTime(),
+    plainDateISO: (timeMs, zone) => zoned(timeMs, zone).toPlainDate(),
+    plainTimeISO: (timeMs, zone) => zoned(timeMs, zone).toPlainTime(),
+  };
+  return Object.entries(forms).map(([name, form]) => {
+    function apply(target: Callable, self: unknown, args: unknown[]): unknown {
+      const timeMs = noteRead(`Temporal.Now.${name}()`, apply, true);
+      return timeMs === undefined
+        ? Reflect.apply(target, self, args) : form(Math.floor(timeMs), args[0]);
+    }
+    return wrap(Now, name, { apply });
+  });
+}
+
 export const watchReads = shared(() => {
   const undos = [
     ...watchDates(),
+    ...watchTemporal(),
     watch(Math, "random", "Math.random()"),
     watch(performance, "now", "performance.now()"),
     watch(process.hrtime, "bigint", "process.hrtime.bigint()"),

@@ -6,8 +6,10 @@ import type { Workflow } from "../../workflow.js";
 import { never, resultCodec } from "../code.js";
 import { startRun } from "../frozen/run.js";
 import type { Execution } from "./execution.js";
+import { needsLevel7 } from "./journal.js";
 import {
-  planChild, planMessage, planResult, planSignal, planSleep, planStep, type EffectOptions,
+  planChild, planDetachedChild, planMessage, planResult, planSignal, planSleep, planStep,
+  type EffectOptions,
 } from "./plans.js";
 import { currentScope } from "./scope.js";
 import { LiveStep } from "./step.js";
@@ -76,6 +78,12 @@ export class LiveContext {
 
   readonly child = (child: Workflow, key: string, input: unknown): LiveStep =>
     this.#execution.start(planChild(this.#execution.run.code, child, key, input));
+
+  readonly detachedChild = (child: Workflow, key: string, input: unknown): LiveStep => {
+    const { run } = this.#execution;
+    if (!run.journal.hasLevel7) this.#execution.stick(needsLevel7("w.detachedChild"));
+    return this.#execution.start(planDetachedChild(run.code, child, key, input));
+  };
 
   readonly workflow = (type: Workflow & Actor, key: string) => ({
     signal: (name: string, value: unknown): LiveStep => this.call(type, key, name, value),

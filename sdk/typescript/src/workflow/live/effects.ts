@@ -135,7 +135,7 @@ export class Effects {
         this.#pending.delete(step);
         if (running) this.#close(step, running, "the step has ended");
       } else if (running) {
-        if (this.#isCancelled(step)) {
+        if (this.#isCancelled(step) || (step.isGivenUp && this.#run.journal.isStrict)) {
           abort(running, `the ${step.isWithdrawn ? "step" : "run"} was cancelled`);
         }
       } else {
@@ -275,8 +275,8 @@ export class Effects {
   #isCancelled({ isShielded, isWithdrawn, execution }: EffectStep): boolean {
     // A bug may have led to that `cancel`, and the repaired code needs the step.
     if (isWithdrawn && execution.ending?.kind !== "stuck") return true;
-    const { cancellation, isCancelRequested } = this.#run.journal;
-    return isCancelRequested && cancellation === "stop" && !isShielded;
+    const { stops, isCancelRequested } = this.#run.journal;
+    return isCancelRequested && stops && !isShielded;
   }
 
   #endWithoutAttempt(step: EffectStep): StepEnd | undefined {
@@ -293,11 +293,21 @@ export class Effects {
     const keyLifeMs = retryPeriodMs + LATE_MS;
     if (attempts === 0 || this.#run.clockMs() - startedMs <= keyLifeMs) return undefined;
     const hasQueued = step.entry.isLimited && step.entry.queuedForMs >= LATE_MS;
+    this.#noteUnknown(step);
     const text = `its retry has waited for ${hasQueued ? "its limit" : "a worker or a repair"}, ` +
       `and comes over ${Math.floor(keyLifeMs / HOUR_MS)} hours after its first attempt, when the ` +
       "service may have forgotten its idempotency key; if it keeps keys for longer, raise the " +
       `option retryPeriodMs; the last error: ${hasLostAttempt ? "its worker was lost" : lastError}`;
     return { state: "uncertain", text: shorten(text) };
+  }
+
+  /**
+   * Before the result of an effect whose retries end without the program having asked for that. A
+   * strict run is then stuck, because its function might answer a mere outage by undoing its steps.
+   */
+  #noteUnknown({ entry }: EffectStep): void {
+    const { journal } = this.#run;
+    if (journal.isStrict && !entry.outcome) journal.fix({ unknown: entry.number });
   }
 
   #end(step: EffectStep, end: StepEnd): void {
@@ -454,6 +464,7 @@ export class Effects {
     const text = shorten(`attempt ${attempts} failed: ${describe(error)}${detailsOf(error)}`);
     const ageMs = this.#run.clockMs() - startedMs - queuedForMs;
     const isFinal = attempts > retries || ageMs >= retryPeriodMs;
+    if (isFinal && attempts <= retries && retryPeriodMs === RETRY_PERIOD_MS) this.#noteUnknown(step);
     const delayMs = backoffMs(attempts, retryDelayMinMs, retryDelayMaxMs, this.#clock);
     const pauseMs = error instanceof Retry ? error.afterMs : delayMs;
     const isExpected = error instanceof Retry || this.#isCancelled(step);
@@ -478,7 +489,10 @@ export class Effects {
       ? "; retries counts only exceptions, so set atMostOnce if it must not be repeated" : "";
     this.#run.log.warn(`troupe: ${this.#labelOf(step)}: ${text}${advice}`);
     const isFinal = atMostOnce === true || timeouts + 1 >= TIMEOUTS_MAX;
-    this.#abandon(step, running, text, () => this.#retry(step, "timeout", text, isFinal, 0));
+    this.#abandon(step, running, text, () => {
+      if (isFinal && !atMostOnce && attempts <= (retries ?? Infinity)) this.#noteUnknown(step);
+      this.#retry(step, "timeout", text, isFinal, 0);
+    });
   }
 
   /** Ends the step instead if it may have no further attempt. */

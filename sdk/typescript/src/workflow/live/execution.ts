@@ -38,7 +38,7 @@ import { watchHandlers } from "./awaiters.js";
 import { LiveContext } from "./context.js";
 import { driver } from "./driver.js";
 import {
-  describeRequest, type Delivery, type Journal, type Notice, type Place,
+  describeRequest, needsLevel7, type Delivery, type Journal, type Notice, type Place,
 } from "./journal.js";
 import { planMessage, planSleep, planStep, type EffectOptions } from "./plans.js";
 import { Races } from "./races.js";
@@ -100,7 +100,7 @@ function failsRun(error: unknown): error is Error {
   if (error instanceof StepUncertain) return !!step.plan.effect?.isOrdinary && step.undoSteps > 0;
   const { run, steps } = step.execution;
   // `resume` repeats a call whose handler threw, but only until the next step starts.
-  const isRepairable = run.journal.cancellation === "stop" && steps.length === step.stepsAtDelivery;
+  const isRepairable = run.journal.stops && steps.length === step.stepsAtDelivery;
   return !(step.entry?.outcome?.threw && isRepairable);
 }
 
@@ -198,8 +198,16 @@ export class Execution {
   /** For its `end`. */
   get repair(): Repair {
     const { repair = { steps: [] } } = this.ending ?? {};
-    const canUndo = this.run.journal.cancellation === "stop" || repair.can_undo === true;
+    const canUndo = this.run.journal.stops || repair.can_undo === true;
     return { ...repair, can_undo: canUndo && !this.#undoing.hasBegun };
+  }
+
+  /** The members of its `end` from level 7, each after a comma. */
+  get outcomeMembers(): string {
+    const { hasLevel7, isStrict } = this.run.journal;
+    if (hasLevel7 && this.#undoing.hasUndone) return ',"undone":true';
+    const hasUndo = isStrict && this.ending?.kind === "completed" && this.#undoing.hasOwnUndoSteps;
+    return hasUndo ? ',"has_undo":true' : "";
   }
 
   /** Of the next action that the function passes. */
@@ -284,7 +292,22 @@ export class Execution {
         children.add(step.entry.number);
       }
     }
-    if (steps.length > 0 && !this.#finder) this.run.journal.beginUndoing(error, [...children]);
+    const { journal } = this.run;
+    // A child may take long to undo itself.
+    if (journal.isStrict && steps.some(({ kind, entry }) => kind === "child" && !entry?.outcome)) {
+      this.stopWaitingForPermits();
+    }
+    if (steps.length > 0 && !this.#finder) journal.beginUndoing(error, [...children]);
+  }
+
+  /** For a child that has undone itself. An earlier SDK may have recorded its undo step. */
+  skipsUndo({ entry }: LiveStep): boolean {
+    if (!entry?.outcome?.undone) return false;
+    const { journal } = this.run;
+    const [skipped, child] = [this.steps.length, entry.number];
+    const isOpen = !this.#finder && skipped >= this.#recordedSteps;
+    if (isOpen && !journal.skipped.has(`${skipped} ${child}`)) journal.fix({ skipped, child });
+    return journal.skipped.has(`${skipped} ${child}`);
   }
 
   /** Recorded cleanup steps must repeat, so the journal says after which one undoing began. */
@@ -307,8 +330,10 @@ export class Execution {
     throw error;
   }
 
+  /** No forward step may begin once undoing has. In a strict run, none gets a retry either. */
   stopWaitingForPermits(): void {
     for (const step of this.steps) {
+      if (this.run.journal.isStrict && this.mayAttempt(step)) this.giveUp(step);
       if (!step.entry?.isLimited || !this.mayAttempt(step)) continue;
       step.mustNotBegin = true;
       this.run.review(step);
@@ -369,6 +394,7 @@ export class Execution {
     if (mayAct && (isShielded || !this.#isStopping)) {
       const step = this.record(plan, isShielded);
       if (!isDeadline) this.#isInShield = isShielded;
+      if (step.kind === "child" && step.entry && this.run.journal.isStrict) this.#undoing.own(step);
       if (!this.#finder && !isDeadline) this.run.code.probe?.noteStart(step);
       return step;
     }
@@ -503,7 +529,12 @@ export class Execution {
     const { isFresh } = journal;
     this.#hasBegun = true;
     this.#isLogging = !this.#finder && (isFresh || this.#isLastAfterResume());
-    if (isFresh && code.cancellation === "stop") journal.fix({ cancellation: "stop" });
+    const cancellation = journal.isStrict ? "strict" : code.cancellation; // Its parent may own it.
+    if (isFresh && cancellation === "strict" && !journal.hasLevel7) {
+      this.stick(needsLevel7('cancellation: "strict"'));
+      return false;
+    }
+    if (isFresh && cancellation && cancellation !== "interrupt") journal.fix({ cancellation });
     let input: unknown;
     try {
       if (journal.input.unreadable) throw new Error(journal.input.unreadable);
@@ -614,8 +645,9 @@ export class Execution {
 
   #finish(ending: Ending): void {
     this.#passResumePoints();
-    const ignoresCancellation = ending.kind === "completed" && this.#cancellations === 0;
-    if (this.#mustUndo && ignoresCancellation) return this.#finish(cancelledEnding());
+    // Only under the rule "stop" may a function answer its cancellation with a result.
+    const isCut = this.#cancellations > 0 ? this.run.journal.isStrict : this.#mustUndo;
+    if (isCut && ending.kind === "completed") return this.#finish(cancelledEnding());
     const [uncaught] = this.#uncaught.values();
     // A failure or cancellation may have kept the function from its `catch`.
     this.#hasFailed = ending.kind === "failed";
@@ -634,7 +666,8 @@ export class Execution {
    * cancelled run" in docs/specification/workflows.md.
    */
   #isExposed(): boolean {
-    return this.run.journal.cancellation === "stop" && (this.#cancellations > 0 ||
+    const { stops, isStrict, isUndoRequested } = this.run.journal;
+    return stops && (this.#cancellations > 0 || (isStrict && isUndoRequested) ||
       this.#hasLostWork || (this.#undoing.hasUndoSteps && !this.#isInShield));
   }
 
@@ -658,7 +691,7 @@ export class Execution {
     if (this.#finder) return;
     const error = causeOf(reason);
     // The earlier engine had only the other rule, and let a function catch any error later.
-    const mayBeCaught = this.run.journal.cancellation !== "stop" || isDeclared(error);
+    const mayBeCaught = !this.run.journal.stops || isDeclared(error);
     if (isFromStep(error)) {
       // The function may await that branch only days later.
       watchHandlers(promise, () => this.#unread.delete(promise));
@@ -699,16 +732,17 @@ export class Execution {
 
   /** A step that the function no longer needs is merely uncertain. */
   #stickAtFaultyStep(): void {
-    const { faulty, isUndoRequested, isCancelRequested, cancellation } = this.run.journal;
+    const { faulty, isUndoRequested, isCancelRequested, stops } = this.run.journal;
     if (this.#isOver || this.#finder || isUndoRequested) return;
-    const isStopping = isCancelRequested && cancellation === "stop";
+    const isStopping = isCancelRequested && stops;
     const steps = [...faulty].flatMap(({ number }) => this.steps[number - 1] ?? [])
       .filter(({ entry, deliveredAs, isWithdrawn, isShielded }) =>
         entry?.outcome?.state === "uncertain" && deliveredAs === 0 && !isWithdrawn &&
         (isShielded || !isStopping));
     const [first] = steps;
     if (!first) return;
-    const text = `${first.label} has a bug: ${first.entry?.outcome?.text}`;
+    const problem = first.entry?.isUnknown ? "an unknown outcome" : "a bug";
+    const text = `${first.label} has ${problem}: ${first.entry?.outcome?.text}`;
     this.stick(text, this.#failures.withUnread(steps));
   }
 
@@ -865,7 +899,7 @@ export class Execution {
     if (first?.notice) first.step = this.#takers.takerOf(first.notice) ?? first.step;
     const cancel = journal.first("cancel");
     const isDue = cancel && !this.#isOver &&
-      (journal.cancellation === "stop" || this.#waits.isInterruptible) &&
+      (journal.stops || this.#waits.isInterruptible) &&
       cancel.order < Math.max(this.#lastOrder, first?.order ?? Infinity);
     if (isDue) return { order: cancel.order, timeMs: cancel.timeMs, notice: cancel };
     const error = first?.step && first.notice && this.#problemOf(first.step, first.notice);
@@ -900,7 +934,7 @@ export class Execution {
       this.shouldRestart ||= notice?.kind === "near_limit";
       if (notice?.kind !== "cancel") return false;
       this.#isLogging = isNew && !this.#finder;
-      if (this.run.journal.cancellation === "stop") return this.#stop();
+      if (this.run.journal.stops) return this.#stop();
       this.#waits.reject(this.#waits.all, () => new Cancelled());
       return this.#enterSlice();
     }
@@ -926,7 +960,7 @@ export class Execution {
     return this.#enterSlice();
   }
 
-  /** Delivers a cancellation under the rule "stop". */
+  /** Delivers a cancellation under the rule "stop" or "strict". */
   #stop(): false {
     if (this.#isStopping) return false;
     this.#isStopping = true;

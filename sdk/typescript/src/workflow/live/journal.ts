@@ -4,8 +4,8 @@
 
 import { messageOf } from "../../errors.js";
 import { shorten, writeJson } from "../../values/json.js";
-import type { FailureCause, RunRecord } from "../../worker/protocol.js";
-import type { StepEnd } from "../code.js";
+import { SDK_LEVEL, type FailureCause, type RunRecord } from "../../worker/protocol.js";
+import { DETACH, UNDO_CHILD, type StepEnd } from "../code.js";
 import type { Cancellation } from "../context.js";
 import type { Rejection } from "./rejection.js";
 
@@ -26,6 +26,10 @@ export interface Outcome extends Arrival, Stored, StepEnd {
   threw?: boolean;
   /** It was rejected after an attempt with an unknown outcome. */
   mayHaveRun?: boolean;
+  /** A child has undone its steps. */
+  undone?: boolean;
+  /** A completed child must be asked to undo itself if this run is undone. */
+  held?: boolean;
 }
 
 /** An arrival that is no step's result. */
@@ -83,6 +87,8 @@ export class Entry {
   isReported = false;
   /** This owner has just started it. */
   isNew = false;
+  /** It is among the journal's `faulty`, but has no bug. */
+  isUnknown = false;
 
   constructor(
     readonly number: number,
@@ -128,6 +134,11 @@ interface Options {
   timeReads?: number;
   /** Precedes the result of the step with this number. */
   faulty?: number;
+  /** Likewise, if its outcome makes a strict run stuck. */
+  unknown?: number;
+  /** After this many steps, the undo step of the step `child` was needless. */
+  skipped?: number;
+  child?: number;
   undoneFrom?: number;
 }
 
@@ -166,8 +177,13 @@ const STEP_BYTES = 600;
 
 /** Such as "call hold to Seat/a1". */
 export function describeRequest({ do: kind, name, type, key }: Request): string {
-  if (kind === "child") return `child ${type}/${key}`;
+  if (kind === "child") return `${name === UNDO_CHILD ? "undo of " : ""}child ${type}/${key}`;
+  if (kind === "call" && name === DETACH) return `detached child ${type}/${key}`;
   return `${kind}${name && ` ${name}`}${type ? ` to ${type}/${key}` : ""}`;
+}
+
+export function needsLevel7(feature: string): string {
+  return `${feature} needs feature level 7; upgrade every node, then run troupectl finish-upgrade`;
 }
 
 function stored(value: unknown, unreadable: string | undefined): Stored {
@@ -189,12 +205,15 @@ export class Journal {
   isUndoRequested = false;
   hasLevel5 = false;
   hasLevel6 = false;
+  hasLevel7 = false;
   /** Before this owner took the run. */
   hasEnded = false;
   /** How many steps had started when a cancellation overtook the function's return. */
   undoneFrom: number | undefined;
-  /** Effects that a bug has ended, until their `repeat`. */
+  /** Steps that need an operator, until their `repeat`. */
   readonly faulty = new Set<Entry>();
+  /** Each is `skipped` and `child` of an `options` record, with a space between them. */
+  readonly skipped = new Set<string>();
   readonly resumePoints: ResumePoint[] = [];
   bug: Bug | undefined;
   readonly steps: Entry[] = [];
@@ -216,6 +235,15 @@ export class Journal {
 
   get hasUnsent(): boolean {
     return this.#unsent.length > 0;
+  }
+
+  get isStrict(): boolean {
+    return this.cancellation === "strict";
+  }
+
+  /** Whether a cancellation stops its steps. */
+  get stops(): boolean {
+    return this.cancellation !== "interrupt";
   }
 
   get isCancelRequested(): boolean {
@@ -241,6 +269,8 @@ export class Journal {
         this.startedMs = timeMs;
         this.hasLevel5 = (record.level ?? 4) >= 5;
         this.hasLevel6 = (record.level ?? 4) >= 6;
+        this.hasLevel7 = (record.level ?? 4) >= 7;
+        if (record.strict) this.cancellation = "strict";
         this.hasEnded = record.has_ended ?? false;
         this.bytes += this.input.text.length;
         return undefined;
@@ -310,7 +340,7 @@ export class Journal {
       steps: this.steps.length,
       timeReads: this.#timeReads,
       timeMs: this.#resumedMs,
-      stops: this.isCancelRequested && this.cancellation === "stop",
+      stops: this.isCancelRequested && this.stops,
       undoes: this.isUndoRequested,
     };
     this.fix({ resumed });
@@ -334,7 +364,8 @@ export class Journal {
     if (!this.hasLevel6 || this.hasEnded) return;
     for (let first = 0; first === 0 || first < children.length; first += NAMED_STEPS_MAX) {
       const steps = children.slice(first, first + NAMED_STEPS_MAX);
-      this.#write(JSON.stringify({ kind: "undo", error: shorten(error), steps }));
+      const level = this.hasLevel7 ? SDK_LEVEL : undefined;
+      this.#write(JSON.stringify({ kind: "undo", error: shorten(error), steps, level }));
     }
   }
 
@@ -404,8 +435,9 @@ export class Journal {
     const options = JSON.parse(json) as Options;
     const { cancellation, record, text, rejection, step = 0, bug, resumed, timeReads } = options;
     this.undoneFrom ??= options.undoneFrom;
-    const faulty = this.steps[(options.faulty ?? 0) - 1];
-    if (faulty) this.faulty.add(faulty);
+    const faulty = this.steps[(options.faulty ?? options.unknown ?? 0) - 1];
+    if (faulty) this.#addFaulty(faulty, options.unknown !== undefined);
+    if (options.child) this.skipped.add(`${options.skipped} ${options.child}`);
     if (resumed) {
       this.resumePoints.push(resumed);
       this.#resumedMs = undefined;
@@ -419,6 +451,11 @@ export class Journal {
     const value = record === undefined ? this.input : this.#notices.get(record);
     if (value && text !== undefined) value.text = text;
     this.isFresh = false;
+  }
+
+  #addFaulty(entry: Entry, isUnknown: boolean): void {
+    this.faulty.add(entry);
+    entry.isUnknown = isUnknown;
   }
 
   #noteDelivery(delivery: Delivery): void {
@@ -448,8 +485,11 @@ export class Journal {
         const { text } = record;
         value = text === undefined ? stored(record.value, record.unreadable) : { text };
       }
-      const { threw, may_have_run: mayHaveRun } = record;
-      entry.outcome = { ...value, state, order: ++this.#arrivals, timeMs, threw, mayHaveRun };
+      const { threw, may_have_run: mayHaveRun, undone, held } = record;
+      entry.outcome =
+        { ...value, state, order: ++this.#arrivals, timeMs, threw, mayHaveRun, undone, held };
+      const isUnknownCall = entry.request.do === "call" && state === "uncertain";
+      if (this.isStrict && isUnknownCall) this.#addFaulty(entry, true);
       this.bytes += value.text.length;
     } else if (kind === "attempt") {
       entry.countAttempt(timeMs);

@@ -3,15 +3,16 @@
 import { AsyncResource } from "node:async_hooks";
 import type * as z from "zod";
 import { checkOptions, type Actor } from "../../actor.js";
-import { inside, parseJson, writeString } from "../../values/json.js";
+import { inside, parseJson, writeJson, writeString } from "../../values/json.js";
 import { readUntyped, writeEssence, writeExactly } from "../../values/tagged.js";
 import { checkKey, checkReceiver, milliseconds } from "../../worker/context.js";
 import type { Workflow } from "../../workflow.js";
 import {
-  DELAY_OPTIONS, DUE_MS_MAX, hash, HOUR_MS, resultCodec, RUN_RESULT, type WorkflowCode,
+  DELAY_OPTIONS, DETACH, DUE_MS_MAX, hash, HOUR_MS, resultCodec, RUN_RESULT, UNDO_CHILD,
+  type WorkflowCode,
 } from "../code.js";
 import type { Limit, StepOptions } from "../context.js";
-import { ORDINARY } from "./journal.js";
+import { ORDINARY, type Entry } from "./journal.js";
 import type { Effect, Plan } from "./step.js";
 
 export type EffectOptions = StepOptions & { result?: z.ZodType };
@@ -133,7 +134,9 @@ export function planMessage(
   return {
     request: { do: kind, name, type: to.name, key, check: hash(params.essence(text)) },
     members: `,"params":${text}`,
-    decode: (recorded) => result.decodeStrictly(recorded),
+    decode: (recorded) => (recorded.includes('"undone":true')
+      ? to.decodeResult(name, parseJson(recorded), (json) => result.decodeStrictly(writeJson(json)))
+      : result.decodeStrictly(recorded)),
   };
 }
 
@@ -152,6 +155,18 @@ export function planChild(code: WorkflowCode, child: Workflow, key: string, inpu
     planMessage(code, "call", child as unknown as Actor, key, "start", input);
   const { decode } = planResult(code, child, key);
   return { request: { ...request, do: "child", name: child.name }, members, decode };
+}
+
+export function planDetachedChild(
+  code: WorkflowCode, child: Workflow, key: string, input: unknown,
+): Plan {
+  const { request, members } = planChild(code, child, key, input);
+  return { request: { ...request, do: "call", name: DETACH }, members, decode: nothing };
+}
+
+export function planUndoOfChild({ number, request: { type, key } }: Entry): Plan {
+  const request = { do: "child", name: UNDO_CHILD, type, key } as const;
+  return { request, members: `,"child":${number}`, decode: nothing };
 }
 
 export function planSleep(ms: number, name = ""): Plan {

@@ -26,12 +26,13 @@ export interface RunHost {
 /** A turn has a time limit, so a replay asks for a new one after this long. */
 const REPLAY_MS_PER_TURN = 2000;
 
-function endRecord({ kind, text }: Ending, repair?: Repair): string {
+function endRecord({ kind, text }: Ending, repair?: Repair, outcome = ""): string {
   if (kind === "restart") return `{"kind":"restart","input":${text}}`;
   // The node makes the run stuck if its result is too large.
   const members = repair?.can_undo ? ',"can_undo":true' : "";
-  if (kind === "completed") return `{"kind":"end","phase":"completed","value":${text}${members}}`;
-  return JSON.stringify({ kind: "end", phase: kind, error: shorten(text), ...repair });
+  const end = kind === "completed" ? `{"kind":"end","phase":"completed","value":${text}${members}}`
+    : JSON.stringify({ kind: "end", phase: kind, error: shorten(text), ...repair });
+  return `${end.slice(0, -1)}${outcome}}`;
 }
 
 /** The parts of a run that take memory. */
@@ -229,7 +230,8 @@ export class LiveRun implements Job {
     const ending = journal.hasUnsent || this.#isOutdated ? undefined : execution?.ending;
     if (ending && !this.#isEndSent && !(ending.kind === "restart" && effects.hasPending)) {
       this.#isEndSent = true;
-      records.push(endRecord(ending, journal.hasLevel5 ? execution?.repair : undefined));
+      const repair = journal.hasLevel5 ? execution?.repair : undefined;
+      records.push(endRecord(ending, repair, execution?.outcomeMembers));
     }
     const isIdle = !journal.hasUnsent && !effects.hasAttempts;
     const releases = this.mustRelease && isIdle;

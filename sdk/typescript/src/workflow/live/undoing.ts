@@ -4,18 +4,30 @@
 import { RunCancelled } from "../../errors.js";
 import { shorten } from "../../values/json.js";
 import type { Ending, Execution } from "./execution.js";
+import { NAMED_STEPS_MAX } from "./journal.js";
+import { planUndoOfChild } from "./plans.js";
 import { repairOf } from "./repairs.js";
 import type { LiveStep, Plan } from "./step.js";
 
 interface Undo {
   undone: LiveStep;
   index: number;
-  plan: Plan;
+  /** Absent for the undo steps inside an owned child. */
+  plan?: Plan;
   isCleanup: boolean;
 }
 
 function runsAfterSuccess({ undone, isCleanup }: Undo): boolean {
   return isCleanup || (undone.isWithdrawn && !undone.isRead);
+}
+
+/** If no undo step begins, `retry` must also repeat the effects that are stopped for undoing. */
+function withDropped(ending: Ending, undos: readonly Undo[]): Ending {
+  if (!ending.repair?.steps.length) return ending;
+  const dropped = undos.flatMap(({ undone: { kind, entry, isWithdrawn } }) =>
+    (kind === "effect" && entry?.attempts === 0 && !isWithdrawn ? entry.number : []));
+  const steps = [...new Set([...ending.repair.steps, ...dropped])].slice(0, NAMED_STEPS_MAX);
+  return { ...ending, repair: { ...ending.repair, steps } };
 }
 
 export function cancelledEnding(): Ending {
@@ -38,6 +50,10 @@ export class Undoing {
   #isExposed = false;
   #hasStoppedPermits = false;
   #current: LiveStep | undefined;
+  /** The held children that it has asked to undo themselves, with the steps that ask. */
+  readonly #asked = new Map<LiveStep, LiveStep>();
+  #hasUndoWork = false;
+  #isRejected = false;
 
   constructor(execution: Execution) {
     this.#execution = execution;
@@ -48,16 +64,31 @@ export class Undoing {
     return ![...this.#registered].every(runsAfterSuccess);
   }
 
+  get hasOwnUndoSteps(): boolean {
+    return [...this.#registered].some((undo) => undo.plan && !runsAfterSuccess(undo));
+  }
+
+  /** Whether it had undo steps, and none was rejected. */
+  get hasUndone(): boolean {
+    return this.#hasUndoWork && !this.#isRejected;
+  }
+
+  /** For a child of a strict run. */
+  own(child: LiveStep): void {
+    this.#registered.add({ undone: child, index: 0, isCleanup: false });
+  }
+
   add(undone: LiveStep, plan: Plan, isCleanup: boolean): void {
     this.#registered.add({ undone, index: undone.undoSteps++, plan, isCleanup });
   }
 
   /** Here and below, `ending` is that of the function. */
   undo(ending: Ending): void {
-    this.#ending = ending;
     this.#isFailing = true;
     this.#isExposed = false;
     this.#due = [...this.#registered];
+    this.#ending = withDropped(ending, this.#due);
+    this.#hasUndoWork = this.#due.some(({ plan, isCleanup }) => plan && !isCleanup);
     const { text } = ending.kind === "failed" ? ending : cancelledEnding();
     this.#execution.beginUndoing(this.#due.map(({ undone }) => undone), text);
   }
@@ -82,14 +113,21 @@ export class Undoing {
       if (!next && this.#turnsToUndoing()) continue;
       if (!next) return this.#ending;
       if (next.undone.watch) return undefined;
+      if (this.#isFailing && this.#asksChild(next.undone)) continue;
       this.#due.pop();
-      const { state, mayHaveRun } = next.undone.entry?.outcome ?? {};
+      const { state, mayHaveRun, undone = false } = next.undone.entry?.outcome ?? {};
+      const asking = this.#asked.get(next.undone);
+      const isUndone = Boolean(asking?.isRejected || asking?.entry?.outcome?.undone);
+      this.#hasUndoWork ||= this.#isFailing && (undone || isUndone);
+      if (!next.plan) continue;
       if ((state === "failed" && !mayHaveRun) || state === "abandoned") continue;
+      if (!next.isCleanup && (isUndone || this.#execution.skipsUndo(next.undone))) continue;
       if (this.#turnsToUndoing()) continue;
       // The undo action gets this result, so it must be readable.
       if (state === "completed") this.#execution.decode(next.undone);
       if (this.#execution.ending) return this.#execution.ending;
-      this.#start(next);
+      this.#registered.delete(next);
+      this.#start(next.plan).undoes = { step: next.undone, index: next.index };
     }
   }
 
@@ -115,16 +153,22 @@ export class Undoing {
     return isCancelled;
   }
 
+  /** Returns whether it has started the step that undoes a held child. */
+  #asksChild(child: LiveStep): boolean {
+    if (!child.entry?.outcome?.held || this.#asked.has(child)) return false;
+    this.#asked.set(child, this.#start(planUndoOfChild(child.entry)));
+    return true;
+  }
+
   /** No forward step of a failing run may begin from now on, not even through `retry`. */
-  #start(next: Undo): void {
+  #start(plan: Plan): LiveStep {
     if (!this.hasBegun) this.#ending &&= { ...this.#ending, repair: undefined };
     if (this.#isFailing && !this.#hasStoppedPermits) this.#execution.stopWaitingForPermits();
     this.hasBegun = true;
     this.#hasStoppedPermits = this.#isFailing;
-    this.#registered.delete(next);
-    this.#current = this.#execution.record(next.plan, true);
-    this.#current.undoes = { step: next.undone, index: next.index };
+    this.#current = this.#execution.record(plan, true);
     this.#execution.watch(this.#current, this.#isFailing ? "read" : "peek");
+    return this.#current;
   }
 
   #settle(step: LiveStep): void {
@@ -136,6 +180,7 @@ export class Undoing {
       const what = threw ? "failed" : "has an unknown outcome";
       this.#ending = { kind: "stuck", text: `${label} ${what}: ${text}`, repair };
     } else if (this.#isFailing) {
+      this.#isRejected = true;
       const before = this.#ending?.kind === "failed" ? this.#ending.text : "the run was cancelled";
       const both = `${before}; ${label} failed: ${step.failureMessage}`;
       this.#ending = { kind: "failed", text: both, repair };

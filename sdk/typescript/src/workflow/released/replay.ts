@@ -421,6 +421,7 @@ export class Replay {
         return this.#start({ kind: "child", name: child.name, to, args },
           (text) => (result ? resultCodec(result).decodeText(text) : null), params);
       },
+      detachedChild: () => reject("w.detachedChild"),
       race: (steps: readonly unknown[]) => {
         if (isPlainObject(steps)) reject("w.race with names");
         if (steps.length > 0 && steps.every((step) => step instanceof ReplayedStep)) {

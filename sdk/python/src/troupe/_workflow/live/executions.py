@@ -317,14 +317,15 @@ class Execution(Link, Generic[R]):
             self._retry("error", text, error.after if isinstance(error, Retry)
                         else effect.delay(self.number, has_jitter=not self.is_simulated))
         else:
-            self._end("uncertain", error=text)
+            self._give_up(text, effect.is_at_limit(self.number, age))
 
     def time_out(self, cause: str = "") -> None:
         error = f"{TIMED_OUT} {cause or f'after {timedelta(milliseconds=self.timeout_ms)}'}"
         self._end_span("timeout")
         log.warning("attempt %d of %s was abandoned: %s", self.number, self, error)
-        if self.plan.effect.at_most_once or self.entry.timeouts + 1 >= _TIMEOUTS_MAX:
-            self._end("uncertain", error=error)
+        effect = self.plan.effect
+        if effect.at_most_once or self.entry.timeouts + 1 >= _TIMEOUTS_MAX:
+            self._give_up(error, effect.at_most_once or effect.is_at_limit(self.number))
         else:
             self._retry("timeout", error, timedelta(0))
         self.abort()
@@ -338,6 +339,10 @@ class Execution(Link, Generic[R]):
 
     def _end(self, state: str, **members: str) -> None:
         self._report(lambda journal: journal.end(self.entry, state, self.run.now_ms(), **members))
+
+    def _give_up(self, error: str, is_at_limit: bool) -> None:
+        self._report(
+            lambda journal: journal.give_up(self.entry, error, self.run.now_ms(), is_at_limit))
 
     def _end_at_bug(self, problem: str) -> None:
         """The step is uncertain, so that `resume` repeats it with its key."""

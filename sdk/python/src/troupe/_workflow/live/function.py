@@ -40,7 +40,7 @@ from ..attempts import current as current_attempt
 from ..context import Workflow
 from ..context import current as current_workflow
 from ..effects import Effect
-from ..steps import READING, Command, Step, UndoRequest
+from ..steps import DETACH, READING, Command, Step, UndoRequest
 from . import records, repairs, undo, validation
 from .arrivals import Arrivals
 from .endings import Endings
@@ -95,7 +95,7 @@ class Function:
         self._handled: tuple[BaseException, int] | None = None  # A bug, and the next step.
         self._unread: list[Task] = []
         self._interruptible: dict[asyncio.Future[Any], None] = {}
-        self._stops = False  # The rule for cancellation.
+        self._stops = False  # Its rule for cancellation is "stop" or "strict".
         self._is_cancelled = False  # This and the next four are used only if `_stops`.
         self._in_flight: set[LiveStep[Any]] = set()
         self._held: list[Callable[[], object]] = []  # Until no step is in flight.
@@ -122,11 +122,16 @@ class Function:
 
     def begin(self) -> None:
         journal = self._journal
-        recorded = journal.options.get("cancellation")
-        self._stops = (self.workflow._cancellation if journal.is_new else recorded) == "stop"
+        rule = (self.workflow._cancellation if journal.is_new
+                else journal.options.get("cancellation"))
+        rule = "strict" if journal.is_strict else rule  # Its parent may own it.
+        if rule == "strict" and not journal.has_level_7:
+            self._stick(str(needs_level('cancellation="strict"', 7)))
+            return
+        self._stops, journal.is_strict = rule in ("stop", "strict"), rule == "strict"
         if self._read_input():
             if journal.is_new and self._stops:  # Only now, or a replay would skip the validation.
-                journal.set_options(cancellation="stop")
+                journal.set_options(cancellation=rule)
             journal.record_resume(self._stops)
             self._spawn(self._main())
 
@@ -347,7 +352,9 @@ class Function:
             for task in self._unread + self._loop.failed:
                 self._check_branch(task)
             self._pass_resume_points()
-            if self._must_undo and phase != "failed" and not self._has_raised_cancelled:
+            # Only under the rule "stop" may a function answer its cancellation with a result.
+            is_cut = self._journal.is_strict if self._has_raised_cancelled else self._must_undo
+            if is_cut and phase != "failed":
                 end, phase = records.failure(CANCELLED), "failed"
             if self._is_open():
                 end = await self._undo(
@@ -371,13 +378,15 @@ class Function:
                     return end
                 undos, end = remaining, records.failure(CANCELLED)
             self._is_undoing |= bool(undos)
-            return await undo.after_failure(self, undos, end)
+            end, is_undone = await undo.after_failure(self, undos, end)
+            return end | {"undone": True} if is_undone and self._journal.has_level_7 else end
 
     def _is_exposed(self) -> bool:
         """Whether a cancellation undoes the function, which has returned or restarted. See "The
         end of a cancelled run" in docs/specification/workflows.md."""
         has_undo = not all(each.runs_after_success for each in self._undos)
-        return self._stops and (self._has_raised_cancelled or self._has_lost_work
+        is_demanded = self._journal.is_strict and self._journal.is_undo_requested
+        return self._stops and (self._has_raised_cancelled or self._has_lost_work or is_demanded
                                 or has_undo and not self._is_in_shield)
 
     def _is_cancelled_by_now(self) -> bool:
@@ -392,16 +401,35 @@ class Function:
 
     def begin_undoing(self, steps: Sequence[LiveStep[Any]], error: str) -> None:
         """Undoing waits for these steps, so each must be about to end."""
-        children = []
+        journal, children = self._journal, []
         for step in dict.fromkeys(steps):
+            self._name_if_dropped(step)
             self._end_retries(step._entry)
             if only_waits(step._entry.record):
                 self.abandon(step)
             elif step._entry.record["do"] == "child" and not step._is_delivered:
                 children.append(step._entry.number)
-        if self._journal.has_level_6 and not self._journal.has_ended:
+        if journal.is_strict and any(not journal.entries[each].result for each in children):
+            self.stop_waiting_for_permits()  # A child may take long to undo itself.
+        if journal.has_level_6 and not journal.has_ended:
             for record in records.undoing(error, children):
-                self._journal.write(record)
+                journal.write(record | {"level": records.SDK_LEVEL} if journal.has_level_7
+                              else record)
+
+    def _name_if_dropped(self, step: LiveStep[Any]) -> None:
+        """If no undo step begins, `retry` must also repeat the effects that were stopped."""
+        entry, named = step._entry, self._repair.get("steps")
+        if (named and len(named) < records.NAMED_STEPS_MAX and entry.record["do"] == "effect"
+                and step._state == "abandoned" and not (step._is_given_up or entry.may_have_run)):
+            named.append(entry.number)
+
+    def skips_undo(self, child: LiveStep[Any]) -> bool:
+        """For a child that has undone itself. An earlier SDK may have recorded its undo step."""
+        journal, place = self._journal, (self._steps, child._entry.number)
+        if (child._reports("undone") and self._steps >= journal.recorded_steps
+                and place not in journal.skipped):
+            journal.set_options(skipped=place[0], child=place[1])
+        return place in journal.skipped
 
     def add_undo(self, step: LiveStep[Any], request: UndoRequest) -> None:
         if self._is_running():
@@ -443,6 +471,9 @@ class Function:
             elif end.get("phase") == "completed" and self._stops and not self._is_undoing:
                 # The node makes the run stuck if its result is too large.
                 end |= self._journal.from_level_5(can_undo=True)
+            if end.get("phase") == "completed" and self._journal.is_strict:
+                end["has_undo"] = any(each.start and not each.runs_after_success
+                                      for each in self._undos)
         self._loop.is_open = False
 
     def note_error(self, error: Exception, step: LiveStep[Any]) -> None:
@@ -479,7 +510,8 @@ class Function:
                   and (entry.step._is_shielded or not is_stopping)]
         if faulty:
             self._repair = self.failures.describe_bugs(faulty, journal.entries.values())
-            self._stick(f"{faulty[0]} has a bug: {(faulty[0].result or {})['error']}")
+            problem = "an unknown outcome" if faulty[0].is_unknown else "a bug"
+            self._stick(f"{faulty[0]} has {problem}: {(faulty[0].result or {})['error']}")
         return bool(faulty)
 
     def stick(self, problem: str, place: str = "") -> None:
@@ -594,8 +626,11 @@ class Function:
         self._journal.changed.append(entry)
 
     def stop_waiting_for_permits(self) -> None:
+        """No forward step may begin once undoing has. In a strict run, none gets a retry either."""
         for entry in self._journal.entries.values():
-            if entry.step is not None and entry.record.get("limit"):
+            if entry.step is not None and entry.plan and self._journal.is_strict:
+                self._cancel_attempts(entry)
+            elif entry.step is not None and entry.record.get("limit"):
                 entry.must_not_begin = True
                 self._journal.changed.append(entry)
 
@@ -846,9 +881,23 @@ class Function:
     def command(self, command: Command) -> LiveStep[Any]:
         if command.is_read and not self._journal.has_level_5:
             raise needs_level(READING, 5)
+        if command.name == DETACH and not self._journal.has_level_7:
+            self.end_stuck(str(needs_level("w.detached_child", 7)))
         record = records.command(command)
         if command.kind == "send" and self._is_running():
             self._refuse_if_cancelled()
+        step = self.start_command(command, record)
+        if command.kind == "child" and self._journal.is_strict and step._entry.number:
+            self._undos.append(undo.Undo(step, None, False))
+        return step
+
+    def start_command(self, command: Command, record: Record) -> LiveStep[Any]:
+        """An invalid argument is a bug of this function, and no rejection by the receiver."""
+        is_new = self._steps >= self._journal.recorded_steps
+        if (is_new and command.handler and self._is_running() and not self._is_refused()
+                and (problem := validation.check_message(command.handler, record["params"]))):
+            self.end_stuck(f"the arguments of step {self._steps + 1} ({label(record)}) are "
+                           f"invalid: {problem}")
         return self.start(record, command.result)
 
     def sleep(self, name: str, until: timedelta | datetime) -> LiveStep[None]:

@@ -5,7 +5,7 @@ from typing import Any, NamedTuple
 
 from pydantic_core import from_json, to_json
 
-from ..steps import RUN_RESULT
+from ..steps import DETACH, RUN_RESULT, UNDO_CHILD
 
 Record = dict[str, Any]
 # Below level 5 a `failure` has no `cause`, and the start of its error stands for it.
@@ -30,7 +30,7 @@ class Entry:
     __slots__ = ("number", "record", "began_ms", "result", "position", "delivery", "step", "plan",
                  "execution", "is_ready", "attempts", "timeouts", "is_lost", "ran_before", "error",
                  "new_keys", "is_stopped", "rejection", "queued_at_ms", "queued_for_ms",
-                 "must_not_begin", "key_basis", "is_new")
+                 "must_not_begin", "key_basis", "is_new", "is_unknown")
 
     def __init__(self, record: Record, time_ms: int) -> None:
         self.number: int = record["step"]
@@ -58,6 +58,7 @@ class Entry:
         self.attempts = self.timeouts = 0
         self.is_lost = False  # Its last attempt, by an earlier owner.
         self.error = ""
+        self.is_unknown = False  # It is among `Journal.faulty`, but has no bug.
         self.rejection: Record | None = None  # The class and fields of its final exception.
 
     def end_wait(self, time_ms: int) -> None:
@@ -84,7 +85,9 @@ def label(step: Record) -> str:
     """Such as "effect reserve" or "call hold to Seat/a1"."""
     target = f"{step['type']}/{step['key']}" if step.get("type") else ""
     if step["do"] == "child":
-        return f"child {target}"
+        return f"{'undo of ' * (step['name'] == UNDO_CHILD)}child {target}"
+    if (step["do"], step["name"]) == ("call", DETACH):
+        return f"detached child {target}"
     return f"{step['do']} {step['name']}{target and ' to '}{target}".strip()
 
 
@@ -110,10 +113,14 @@ class Journal:
         self.start = history[0]
         self.has_level_5: bool = self.start.get("level", 4) >= 5
         self.has_level_6: bool = self.start.get("level", 4) >= 6
+        self.has_level_7: bool = self.start.get("level", 4) >= 7
+        self.is_strict = bool(self.start.get("strict"))
         self.has_ended = bool(self.start.get("has_ended"))  # Before this owner took the run.
         self.cancel_position = 0  # Among the arrivals; 0 without a cancellation.
         self.is_undo_requested = False
-        self.faulty: dict[int, Entry] = {}  # Effects that a bug has ended, until their `repeat`.
+        self.faulty: dict[int, Entry] = {}  # Steps that need an operator, until their `repeat`.
+        # The undo steps that children have made needless: the steps so far, and the child's.
+        self.skipped: set[tuple[int, int]] = set()
         self.resume_points: list[ResumePoint] = []
         self.last_resume: Record | None = None  # Until a function has continued after it.
         self.time_reads = 0  # Of a stuck function, since its last step or delivery.
@@ -189,6 +196,8 @@ class Journal:
             return
         elif kind == "result":
             entry.result, entry.position = record, self._arrive()
+            if self.is_strict and (entry.record["do"], record["state"]) == ("call", "uncertain"):
+                self._note_options({"unknown": entry.number})
         elif kind == "attempt":
             entry.count_attempt(record["time_ms"])
             entry.is_lost = True
@@ -217,9 +226,12 @@ class Journal:
             self.last_resume = None
         elif "reported" in options:
             self.reported.add(options["reported"])
-        elif "faulty" in options:
-            if entry := self.entries.get(options["faulty"]):
+        elif "faulty" in options or "unknown" in options:
+            if entry := self.entries.get(options.get("faulty") or options["unknown"]):
                 self.faulty[entry.number] = entry
+                entry.is_unknown = "unknown" in options
+        elif "skipped" in options:
+            self.skipped.add((options["skipped"], options["child"]))
         elif "python_3_12" in options:
             self.pythons.append((options["from_step"], options["python_3_12"]))
         elif "time_reads" in options:
@@ -261,6 +273,13 @@ class Journal:
         self.write(record)
         entry.result, entry.position = {**record, "time_ms": time_ms}, self._arrive()
         self.changed.append(entry)
+
+    def give_up(self, entry: Entry, error: str, time_ms: int, is_at_limit: bool) -> None:
+        """Ends an effect as uncertain. Unless the program has asked for that, a strict run is then
+        stuck, because its function might answer a mere outage by undoing its steps."""
+        if self.is_strict and not is_at_limit and not entry.is_stopped:
+            self.set_options(unknown=entry.number)
+        self.end(entry, "uncertain", time_ms, error=error)
 
     def fail(self, entry: Entry, cause: str, error: str, time_ms: int, retry_ms: int) -> None:
         """Records the end of an attempt that is followed by another."""

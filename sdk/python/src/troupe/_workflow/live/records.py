@@ -14,9 +14,10 @@ from ..._values.defaults import reads_changing_source
 from ..._values.sizes import check_size
 from ..arguments import digest, shown
 from ..effects import Effect
-from ..steps import Command
+from ..steps import UNDO_CHILD, Command
 from .journal import Record
 
+SDK_LEVEL = 7  # The highest feature level whose runs this SDK can replay.
 NAMED_STEPS_MAX = 2000  # In one record.
 _NAME_BYTES_MAX = 256
 _ORDINARY = "="  # Starts the check of a step that has the key of `w.step`.
@@ -92,6 +93,11 @@ def sleep(name: str, until: timedelta | datetime, now_ms: int) -> Record:
 
 def failure(error: str) -> Record:
     return {"kind": "end", "phase": "failed", "error": bounded(error)}
+
+
+def undo_of_child(child: Record) -> Record:
+    return {"kind": "step", "do": "child", "name": UNDO_CHILD, "type": child["type"],
+            "key": child["key"], "child": child["step"]}
 
 
 def undoing(error: str, children: list[int]) -> list[Record]:

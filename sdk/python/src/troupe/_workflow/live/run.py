@@ -413,7 +413,8 @@ class LiveRun:
             journal.end(entry, "failed", self.now_ms(),
                         error="its run was undone while it waited for a permit")
         elif error := final_error(entry, plan, self.now_ms()):
-            journal.end(entry, "uncertain", self.now_ms(), error=error)
+            journal.give_up(entry, error, self.now_ms(), plan.effect.is_exhausted(entry.attempts)
+                            or entry.is_lost and plan.effect.at_most_once)
         elif entry.is_ready and entry.is_lost and plan.effect.has_rate:
             # That attempt has spent its permit.
             journal.fail(entry, "lost", "its worker was lost", self.now_ms(), 0)

@@ -112,6 +112,10 @@ class LiveStep(FunctionStep[T]):
         result = self._entry.result or {}
         return self._state not in ("failed", "abandoned") or bool(result.get("may_have_run"))
 
+    def _reports(self, flag: str) -> bool:
+        """Whether a child's result has this member."""
+        return bool((self._entry.result or {}).get(flag))
+
     def _is_repeatable(self, is_retry: bool) -> bool:
         if self._is_given_up:
             return False
@@ -179,6 +183,8 @@ class LiveStep(FunctionStep[T]):
             return uncertain
         if self._state == "abandoned" and self._is_given_up:
             return StepFailed(f"{self} was cancelled before it began")
+        if self._state == "abandoned" and self._entry.record["do"] == "effect":
+            return StepFailed(f"{self} was stopped before it began")
         if self._state != "failed":
             return None
         message, described = result["error"], self._entry.rejection or {}

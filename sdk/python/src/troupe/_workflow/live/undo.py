@@ -1,10 +1,11 @@
 """The undo and cleanup steps that a function has registered, and the order in which they run."""
 
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Any, NamedTuple, Protocol
 
 from ..._definitions.workflows import WorkflowType
-from ..._values.codecs import Codec
+from ..._values.codecs import VOID, Codec
 from .. import results
 from ..effects import Effect
 from ..steps import Command, UndoRequest
@@ -21,6 +22,8 @@ class Owner(Protocol):
 
     def wait(self, steps: Sequence[LiveStep[Any]], is_race: bool = False) -> Any: ...
     def start(self, record: Record, result: Codec) -> LiveStep[Any]: ...
+    def start_command(self, command: Command, record: Record) -> LiveStep[Any]: ...
+    def skips_undo(self, child: LiveStep[Any]) -> bool: ...
     def plan_undo(self, record: Record, effect: Effect, result: Codec) -> Plan: ...
     def begin_undoing(self, steps: Sequence[LiveStep[Any]], error: str) -> None: ...
     def stop_waiting_for_permits(self) -> None: ...
@@ -32,7 +35,7 @@ class Owner(Protocol):
 
 class Undo(NamedTuple):
     step: LiveStep[Any]
-    start: Callable[[], LiveStep[Any]]
+    start: Callable[[], LiveStep[Any]] | None  # None for the undo steps inside an owned child.
     is_cleanup: bool
 
     @property
@@ -51,7 +54,7 @@ def prepare(function: Owner, step: LiveStep[Any], request: UndoRequest) -> Undo:
         if command.is_read:
             raise TypeError(f"{command.name} is a query, which cannot undo a step")
         call = records.command(command)
-        return Undo(step, lambda: function.start(call, command.result), kind == "cleanup")
+        return Undo(step, lambda: function.start_command(command, call), kind == "cleanup")
     if is_ordinary:
         effect, result = Effect.of(action, args, kwargs, step._undo_options or {}), results.IGNORED
     else:
@@ -73,26 +76,41 @@ def prepare(function: Owner, step: LiveStep[Any], request: UndoRequest) -> Undo:
     return Undo(step, start, kind == "cleanup")
 
 
-async def after_failure(function: Owner, undos: list[Undo], end: Record) -> Record:
-    """Returns the run's end, with the errors of rejected undo steps."""
+async def after_failure(function: Owner, undos: list[Undo], end: Record) -> tuple[Record, bool]:
+    """Returns the run's end, with the errors of rejected undo steps, and whether it is undone."""
     if undos:
         function.begin_undoing([each.step for each in undos], end.get("error", CANCELLED))
-    has_begun = False
-    for step, start, _ in reversed(undos):
-        await function.wait([step])
-        if not step._needs_undo:
-            continue
+    has_begun = is_rejected = False
+
+    async def take(start: Callable[[], LiveStep[Any]]) -> LiveStep[Any]:
+        nonlocal end, has_begun, is_rejected
         if not has_begun:
             has_begun = True
             function.stop_waiting_for_permits()
-        undo = await function.wait([start()])
+        undo: LiveStep[Any] = await function.wait([start()])
         error = undo.exception()
-        if undo._is_rejected:
+        if error and undo._is_rejected:
+            is_rejected = True
             end = records.failure(f"{end.get('error', CANCELLED)}; {undo} failed: {error}")
             function.blame(error, is_retry=True)
         elif error:
             raise error
-    return end
+        return undo
+
+    asked: dict[LiveStep[Any], bool] = {}  # Held children, and whether they had steps to undo.
+    for step, start, is_cleanup in reversed(undos):
+        await function.wait([step])
+        if step._reports("held") and step not in asked:
+            undo = await take(partial(function.start, records.undo_of_child(step._entry.record),
+                                      VOID))
+            asked[step] = undo._is_rejected or undo._reports("undone")
+        if start is None or not step._needs_undo:
+            continue
+        if is_cleanup or not (asked.get(step) or function.skips_undo(step)):
+            await take(start)
+    return end, not is_rejected and any(
+        each.start and not each.is_cleanup or asked.get(each.step) or each.step._reports("undone")
+        for each in undos)
 
 
 async def after_success(function: Owner, undos: list[Undo],
@@ -102,11 +120,12 @@ async def after_success(function: Owner, undos: list[Undo],
     for index, each in reversed([pair for pair in remaining.items() if pair[1].runs_after_success]):
         # A race does not read a failure, so the engine reports that as a dead letter.
         await function.wait([each.step], is_race=not each.step._is_unwanted)
-        if not each.step._needs_undo:
+        if each.start is None or not each.step._needs_undo:
             continue
         if is_cancelled():
             return list(remaining.values())
-        undo = remaining.pop(index).start()
+        del remaining[index]
+        undo = each.start()
         undo._leaves_rejection_unread = True
         await function.wait([undo], is_race=True)
         if undo.done() and (error := undo.exception()):

@@ -8,8 +8,9 @@ import contextvars
 from collections.abc import Callable
 from typing import Any
 
+from ..._definitions.actors import Handler
 from ..._definitions.workflows import WorkflowType
-from ..._errors import bounded
+from ..._errors import Reject, bounded
 from ..._values.codecs import Mismatch, is_replaying, may_be_earlier
 from ..._variables import fresh_context
 from .journal import Journal, Record
@@ -37,6 +38,17 @@ def validate_input(workflow: WorkflowType[..., Any], journal: Journal) -> None:
     valid = handler.params.encode(handler.validate(given))
     if _differs(valid, given, handler.params.upgrade):
         journal.set_options(input=valid)
+
+
+def check_message(handler: Handler, params: dict[str, Any]) -> str:
+    """Why the receiver would find a step's arguments invalid; empty if it would not."""
+    try:
+        fresh_context().run(handler.validate, params)
+    except Reject:  # A validator has chosen that outcome, so the receiver gives it.
+        return ""
+    except Exception as error:
+        return bounded(str(error))
+    return ""
 
 
 def check_signal(workflow: WorkflowType[..., Any], journal: Journal, signal: Record) -> str:

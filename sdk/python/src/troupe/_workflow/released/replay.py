@@ -34,7 +34,7 @@ from .. import steps as _steps
 from ..context import Workflow
 from ..context import current as current_workflow
 from ..effects import Effect
-from ..steps import READING, Command, UndoRequest
+from ..steps import DETACH, READING, Command, UndoRequest
 from .journal import STEPS_MAX, Arrival, Entry, Journal, arrive, label
 
 S = TypeVar("S", bound="Step[Any]")
@@ -279,6 +279,8 @@ class Pass:
     def command(self, command: Command) -> Step[Any]:
         if (handler := command.handler) is None or command.is_read:
             raise needs_live_runs(READING)
+        if command.name == DETACH:
+            raise needs_live_runs("w.detached_child")
         given = self.arguments(lambda: handler.message(command.args, command.kwargs))
         return self.start({"kind": command.kind, "name": command.name,
                            "to": f"{command.type}/{command.key}", "args": given},

@@ -154,6 +154,8 @@ def record_text(record: Record, now_ms: int) -> str:
         case "step", "call" | "send" | "child":
             verb = {"call": "calls", "send": "sends", "child": "starts"}[record["do"]]
             target = f"{record['type']}/{record['key']}"
+            if "child" in record:
+                return f"asks {target} to undo itself"
             if record["do"] == "child":
                 return with_value(f"{verb} {target}", record["params"])
             return f"{verb} {with_value(record['name'], record.get('params'))} to {target}"

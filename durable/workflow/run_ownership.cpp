@@ -1,0 +1,215 @@
+// The parts of run_engine by which a strict run owns its children; see "Ownership" in
+// docs/internals/workflows.md.
+#include <charconv>
+#include <memory>
+
+#include "durable/encoding/value_codec.hpp"
+#include "durable/workflow/held_children.hpp"
+#include "durable/workflow/run_engine.hpp"
+
+namespace troupe::durable {
+
+marked_name::marked_name(std::string_view text)
+    : name(text.substr(0, text.find_first_of(start_mark::all))), marks(text.substr(name.size())) {}
+
+child_bond marked_name::bond() const {
+  if (has(start_mark::detached)) return child_bond::detached;
+  return has(start_mark::owned) ? child_bond::owned : child_bond::ordinary;
+}
+
+std::uint32_t marks_in(std::string_view report) {
+  std::uint32_t marks = 0;
+  std::from_chars(std::to_address(report.begin()), std::to_address(report.end()), marks);
+  return marks;
+}
+
+step_number undone_step_in(std::string_view arguments) {
+  const auto number = decode_value<step_number>(arguments);
+  return number ? *number : 0;
+}
+
+// ---- as an owner -------------------------------------------------------------------------------
+
+bool run_engine::stops_everything() const {
+  return is_strict() &&
+         (journal_.header().has(run_mark::undoing) || state_.phase == run_phase::failed);
+}
+
+void run_engine::note_undoing() {
+  auto& header = journal_.header();
+  if (!backend_.supports(codec::feature::strict_runs) || header.has(run_mark::undoing)) return;
+  header.mark(run_mark::undoing);
+  if (is_strict()) review_steps();
+}
+
+bool run_engine::has_lost_work() {
+  if (journal_.header().has(run_mark::lost_work | run_mark::undoing)) return true;
+  const auto cancelled_at = journal_.cancellation().number;
+  for (step_number number = 1; cancelled_at != 0 && number <= journal_.totals().steps; ++number) {
+    const auto& step = journal_.step(number);
+    if (step.request.kind != step_kind::effect || step.has(record_flag::shielded)) continue;
+    const bool is_cut = step.state == step_state::uncertain || step.state == step_state::abandoned;
+    if (step.state == step_state::pending || (is_cut && step.ended.number > cancelled_at)) {
+      return true;
+    }
+  }
+  return false;
+}
+
+bool run_engine::undo_if_work_is_lost() {
+  if (!is_strict() || !has_lost_work()) return false;
+  if (journal_.header().has(run_mark::must_undo)) {
+    become_stuck(
+        "the function has ended without undoing its steps, although the run was cancelled");
+  } else {
+    demand_undo();
+  }
+  return true;
+}
+
+/// A journal keeps its first cancellation, because replays depend on its place.
+void run_engine::demand_undo() {
+  auto& header = journal_.header();
+  header.mark(run_mark::must_undo | run_mark::undoing);
+  header.ended_ms = 0;
+  header.awaited.clear();
+  if (state_.phase != run_phase::running) set_phase(run_phase::running);
+  show_error(cancelled_error);
+  if (journal_.cancellation().number == 0) {
+    journal_.append({.kind = record_kind::cancellation, .time_ms = backend_.now_ms()});
+  }
+  review_steps();
+  replay_to_undo();
+}
+
+bool run_engine::may_undo_children() const {
+  return is_unfinished() || journal_.header().has(run_mark::held);
+}
+
+std::uint32_t run_engine::note_child_end(const child_link& child, std::uint32_t marks,
+                                         step_number number) {
+  const bool is_held = (marks & run_mark::held) != 0;
+  if ((marks & run_mark::busy) != 0) {
+    // A child from before a restart has its row already.
+    if (number != 0) {
+      keep_earlier_child(backend_, child, !journal_.step(number).has(record_flag::shielded));
+    }
+  } else if (is_held && number != 0 && may_undo_children()) {
+    hold_child(backend_, journal_.header(), child);
+  } else if (is_held) {
+    send_order(child, parent_order::release);
+  }
+  return (is_held ? record_flag::held : 0) |
+         ((marks & run_mark::undone) != 0 ? record_flag::undone : 0);
+}
+
+encoded_outcome run_engine::note_child_settled(const child_link& child, bool is_of_this_journal) {
+  end_earlier_child(backend_, child.id);
+  if (is_of_this_journal && may_undo_children()) {
+    hold_child(backend_, journal_.header(), child);
+  } else {
+    send_order(child, parent_order::release);
+  }
+  return save_if_marked();
+}
+
+bool run_engine::review_other_children() {
+  const auto& totals = journal_.totals();
+  auto& header = journal_.header();
+  const auto order = totals.is_terminated ? parent_order::terminate : parent_order::cancel;
+  const auto stop = [&](const child_link& child) {
+    if (is_strict()) header.mark(run_mark::lost_work);
+    send_order(child, order);
+  };
+  const auto cancelled = stops_everything() ? child_reach::uncancelled : child_reach::unshielded;
+  const bool stops = totals.is_terminated || totals.cancellation.number != 0 || stops_everything();
+  if (stops &&
+      stop_earlier_children(backend_, totals.is_terminated ? child_reach::all : cancelled, stop)) {
+    return true;
+  }
+  return is_strict() && release_children(backend_, may_undo_children() ? &header : nullptr,
+                                         [&](const child_link& child) {
+                                           send_order(child, parent_order::release);
+                                         });
+}
+
+/// A review that is in progress ends with them anyway.
+void run_engine::review_children() {
+  if (is_strict() && journal_.header().review_from == 0 && review_other_children()) {
+    journal_.header().review_from = journal_.totals().steps + 1;
+  }
+}
+
+// ---- as an owned child -------------------------------------------------------------------------
+
+bool run_engine::has_running_work() {
+  return has_pending(step_kind::effect) || has_pending(step_kind::child) || has_earlier_effects() ||
+         has_earlier_children(backend_);
+}
+
+bool run_engine::has_work_to_undo() {
+  return state_.phase == run_phase::completed && !journal_.totals().is_terminated &&
+         (journal_.header().has(run_mark::has_undo) || has_held_children(backend_) ||
+          has_running_work());
+}
+
+/// A child with nothing to undo is not held, and costs its owner no row and no further message.
+void run_engine::hold_for_owner() {
+  auto& header = journal_.header();
+  if (!header.has(run_mark::owned) || !has_work_to_undo()) return;
+  header.mark(run_mark::held);
+  header.mark(run_mark::busy, has_running_work());
+}
+
+std::uint32_t run_engine::reported_marks() const {
+  return journal_.header().marks & (run_mark::held | run_mark::busy | run_mark::undone);
+}
+
+void run_engine::settle_if_idle() {
+  auto& header = journal_.header();
+  if (!header.has(run_mark::busy) || is_unfinished() || has_running_work()) return;
+  header.mark(run_mark::busy, false);
+  report_settled();
+}
+
+void run_engine::end_hold() {
+  auto& header = journal_.header();
+  if (!header.has(run_mark::held)) return;
+  if (header.has(run_mark::busy)) report_settled();
+  header.mark(run_mark::owned | run_mark::held | run_mark::busy, false);
+  review_children();
+}
+
+encoded_outcome run_engine::obey(parent_order order) {
+  if (order == parent_order::release) {
+    // An earlier cancellation may still be undoing it. Its end then needs no report.
+    if (!is_unfinished()) end_hold();
+    return save_if_marked();
+  }
+  const bool is_held = journal_.header().has(run_mark::held);
+  if (order == parent_order::terminate) {
+    const bool stops = is_unfinished() || (is_held && has_steps_to_stop());
+    return stops ? terminate(std::string(terminated_with_parent)) : unchanged();
+  }
+  if (is_unfinished()) return cancel();
+  if (!is_held || !has_work_to_undo()) return unchanged();
+  journal_.header().mark(run_mark::busy);  // so that its owner learns of its next end
+  demand_undo();
+  return save();
+}
+
+encoded_outcome run_engine::undo_for(std::uint64_t request_id, std::string_view tag) {
+  auto& header = journal_.header();
+  header.parent.id = request_id;
+  header.parent.tag = tag;
+  header.mark(run_mark::owned | run_mark::held | run_mark::busy, false);
+  if (has_work_to_undo()) {
+    demand_undo();
+  } else if (!is_unfinished()) {
+    report_to_parent();
+    review_children();
+  }
+  return save();
+}
+
+}  // namespace troupe::durable

@@ -1,0 +1,171 @@
+// The rule "strict", and the results that were wrong under every rule.
+
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import v8 from "node:v8";
+import vm from "node:vm";
+import { actor, App, Reject, workflow, type WorkflowContext } from "troupe";
+import { Simulation } from "troupe/testing";
+import * as z from "zod";
+
+const [MINUTE_MS, DAY_MS] = [60_000, 86_400_000];
+const UNDONE = ["failed", "the run was cancelled", true];
+const Job = workflow("Job", { signals: { go: z.object({}) }, result: z.unknown() });
+const Clock = actor("Clock", {
+  state: z.object({}), api: { tick: {}, read: { result: z.number() } },
+});
+type Context = WorkflowContext<typeof Job.parts>;
+type Bodies = Record<string, (w: Context) => Promise<unknown>>;
+
+// Reset by each test. They are no captured variables, which a simulation compares in replays.
+const done: string[] = [];
+const down = new Set<string>();
+
+function note(text: string): void {
+  if (down.has(text)) throw new Error("503");
+  done.push(text);
+}
+
+const step = (w: Context, text: string, undo: string) => w.step(text, note, text).undo(note, undo);
+const pay = async (w: Context) => await step(w, "charge", "refund");
+
+async function shipLater(w: Context): Promise<void> {
+  await w.sleep(2 * DAY_MS);
+  await w.step("ship", note, "ship");
+}
+
+interface Temporal {
+  Now: { instant(): { epochMilliseconds: number } };
+}
+const temporal = globalThis as unknown as { Temporal?: Temporal };
+
+/** Starts the run `order`. Each run has the function for its key. */
+async function start(
+  t: TestContext, bodies: Bodies, failing = "", cancellation: "strict" | "stop" = "strict",
+) {
+  done.length = 0;
+  down.clear();
+  down.add(failing);
+  const app = new App("shop", { cancellation, workflowRetentionMs: 5 * DAY_MS });
+  app.workflow(Job, async (w) => await bodies[w.key]?.(w) ?? null);
+  app.actor(Clock, {
+    tick: (c) => c.send(Job, "order", "start", {}, { reuseKey: true }),
+    read: () => temporal.Temporal?.Now.instant().epochMilliseconds ?? 0,
+  });
+  const sim = await Simulation.start(app, { nodes: 1 });
+  t.after(() => sim.close());
+  const run = sim.client.workflow(Job, "order");
+  await run.start({});
+  await sim.advance(MINUTE_MS);
+  const end = async (ms = MINUTE_MS, key = "order") => {
+    await sim.advance(ms);
+    const { phase, error, undone = false } = await sim.client.workflow(Job, key).status();
+    return [phase, error, undone];
+  };
+  return { sim, run, end };
+}
+
+void test("an undone run fails although its function swallows the cancellation", async (t) => {
+  const { run, end } = await start(t, {
+    async order(w) {
+      await pay(w);
+      await Promise.allSettled([w.step("receipt", note, "receipt")]);
+      return "paid";
+    },
+  }, "receipt");
+  await run.cancel();
+  assert.deepEqual([await end(), done], [UNDONE, ["charge", "refund"]]);
+});
+
+void test("a cancellation reaches a finished child's children, but no detached one", async (t) => {
+  const { run, end } = await start(t, {
+    async order(w) {
+      await pay(w);
+      await w.child(Job, "dispatch", {});
+      await w.sleep(14 * DAY_MS);
+    },
+    async dispatch(w) {
+      void w.child(Job, "parcel", {});
+      await w.detachedChild(Job, "survey", {});
+    },
+    parcel: shipLater,
+    async survey(w) {
+      await w.sleep(DAY_MS);
+      await w.step("survey", note, (await w.workflow(Job, "order").status()).undone ? "sorry" : "");
+    },
+  });
+  await run.cancel();
+  assert.deepEqual([await end(3 * DAY_MS), done], [UNDONE, ["charge", "refund", "sorry"]]);
+});
+
+void test("a completed child outlasts its retention, and is undone once in order", async (t) => {
+  const { end } = await start(t, {
+    async order(w) {
+      await step(w, "reserve", "release");
+      await w.child(Job, "payment", {}).undoOptions().undo(note, "second refund");
+      await w.child(Job, "plain", {}).undoOptions().undo(note, "apology");
+      await step(w, "ship", "recall");
+      await w.sleep(14 * DAY_MS);
+      throw new Reject("returned");
+    },
+    payment: pay,
+  });
+  assert.deepEqual(await end(14 * DAY_MS), ["failed", "returned", true]);
+  assert.deepEqual(done.slice(3), ["recall", "apology", "refund", "release"]);
+  assert.deepEqual(await end(MINUTE_MS, "payment"), UNDONE);
+});
+
+void test("an outage makes a run stuck whatever its function catches", async (t) => {
+  const { run, end } = await start(t, {
+    async order(w) {
+      await pay(w);
+      await step(w, "ship", "recall").catch(() => Promise.reject(new Reject("not shipped")));
+    },
+  }, "ship");
+  assert.match((await end(DAY_MS)).join(), /^stuck,step 2 .* has an unknown outcome/);
+  down.clear();
+  await run.resume();
+  assert.deepEqual([(await end())[0], done], ["completed", ["charge", "ship"]]);
+});
+
+void test("a step that reaches its own retry limit undoes the run", async (t) => {
+  const { end } = await start(t, {
+    order: async (w) =>
+      await w.options({ retries: 2 }).step("ship", note, "ship").undo(note, "recall"),
+  }, "ship");
+  assert.deepEqual([(await end())[0], done], ["failed", ["recall"]]);
+});
+
+void test("a child that has undone itself gets no undo step under the rule stop", async (t) => {
+  const { run, end } = await start(t, {
+    order: async (w) => await w.child(Job, "payment", {}).undoOptions().undo(note, "second refund"),
+    async payment(w) {
+      await pay(w);
+      await w.signal("go").catch(() => "cancelled");
+    },
+  }, "", "stop");
+  await run.cancel();
+  assert.deepEqual([await end(), done], [UNDONE, ["charge", "refund"]]);
+});
+
+void test("a handler starts a run again after its end", async (t) => {
+  const { sim, end } = await start(t, { order: pay });
+  await sim.client.ref(Clock, "c").call("tick", {});
+  assert.deepEqual([(await end())[0], done], ["completed", ["charge", "charge"]]);
+});
+
+void test("waiting for a run that no longer exists ends", async (t) => {
+  const { run, end } = await start(t, { order: pay });
+  await end(6 * DAY_MS);
+  await assert.rejects(run.result(), { reason: "run_not_found" });
+});
+
+void test("a handler reads the virtual time from Temporal.Now", async (t) => {
+  v8.setFlagsFromString("--harmony-temporal");
+  temporal.Temporal ??= vm.runInNewContext("globalThis.Temporal") as Temporal | undefined;
+  if (!temporal.Temporal) return t.skip("this runtime has no Temporal");
+  const { sim } = await start(t, {});
+  await sim.advance(2 * DAY_MS);
+  const readMs = await sim.client.ref(Clock, "c").call("read", {});
+  assert.ok(Math.abs(readMs - sim.now.getTime()) < MINUTE_MS);
+});

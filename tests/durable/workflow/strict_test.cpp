@@ -1,0 +1,205 @@
+// The rule `strict`, and the results that were wrong under every rule.
+#include "tests/durable/workflow/scripted_app.hpp"
+
+namespace troupe::workflow_test {
+namespace {
+
+constexpr std::string_view strictly_undone = "failed: the run was cancelled";
+
+/// It starts the run "r" again, as a nightly timer would.
+struct night_watch {
+  TROUPE_FIELDS(night_watch)
+  using api = list<launch>;
+  static void on(context& c, launch /*m*/) { c.start_again<scripted>("r", job{}); }
+};
+
+/// With the default limits on retries, unless `options` has others.
+app ruled_app(cancellation_rule rule = cancellation_rule::strict,
+              const effect_options& options = {}) {
+  return app("jobs", {.workflow_retention = 24h, .cancellation = rule})
+      .actors<tally, night_watch, step_limits>()
+      .workflows<scripted>()
+      .effect<echo>([](const echo&, const attempt&) { return std::string(); }, options);
+}
+
+std::string take_payment(workflow& w) {
+  return w.effect(echo{"charge"}).undo(echo{"refund"}).get();
+}
+
+std::string ship_in_two_days(workflow& w) {
+  w.sleep(48h).get();
+  return w.effect(echo{"ship"}).get();
+}
+
+TEST_CASE("a strict run that is undone fails, although its function catches the cancellation") {
+  const bool is_strict = GENERATE(true, false);
+  const auto body = [](workflow& w, const job& input) -> std::string {
+    if (input.text.empty()) {
+      return w.child<scripted>("payment", job{"pay"}).undo(echo{"second refund"}).get();
+    }
+    take_payment(w);
+    try {
+      w.signal<go>().get();
+    } catch (const std::exception&) {
+      return "paid anyway";
+    }
+    return "paid";
+  };
+  scripted_cluster c(body,
+                     ruled_app(is_strict ? cancellation_rule::strict : cancellation_rule::stop),
+                     at_level(7));
+  c.send(job{});
+  c.sim.advance(1min);
+  c.send(workflow::cancel{});
+  CHECK(c.end("payment") == (is_strict ? strictly_undone : "completed: paid anyway"));
+  CHECK(c.end() == strictly_undone);
+  CHECK(c.status("payment").undone);
+  CHECK(c.echoes() == "charge refund ");
+}
+
+TEST_CASE("a cancellation reaches a finished child's children, but no detached one") {
+  const auto body = [](workflow& w, const job& input) -> std::string {
+    if (input.text == "parcel") return ship_in_two_days(w);
+    if (input.text == "dispatch") {
+      static_cast<void>(w.child<scripted>("parcel", job{"parcel"}));
+      w.detached_child<scripted>("gift", job{"parcel"}).get();
+      return "dispatched";
+    }
+    take_payment(w);
+    w.child<scripted>("dispatch", job{"dispatch"}).get();
+    w.signal<go>().get();
+    return "done";
+  };
+  scripted_cluster c(body, ruled_app(), at_level(7));
+  c.send(job{});
+  c.sim.advance(1min);
+  CHECK(c.end("dispatch") == "completed: dispatched");
+  c.send(workflow::cancel{});
+  CHECK(c.end() == strictly_undone);
+  CHECK(c.end("dispatch") == strictly_undone);
+  CHECK(c.end("parcel") == strictly_undone);
+  c.sim.advance(49h);
+  CHECK(c.end("gift") == "completed: ship");
+  CHECK(c.echoes() == "charge refund ship ");
+}
+
+TEST_CASE("a completed child is kept until its owner ends, and is undone in reverse order") {
+  const bool fails = GENERATE(true, false);
+  const auto body = [fails](workflow& w, const job& input) -> std::string {
+    if (input.text == "pay") return take_payment(w);
+    w.effect(echo{"reserve"}).undo(echo{"release"}).get();
+    w.child<scripted>("payment", job{"pay"}).undo(echo{"second refund"}).get();
+    w.effect(echo{"ship"}).undo(echo{"recall"}).get();
+    w.sleep(72h).get();
+    if (fails) throw step_failed("returned");
+    return "done";
+  };
+  scripted_cluster c(body, ruled_app(), at_level(7));
+  c.send(job{});
+  c.sim.advance(71h);
+  CHECK(c.status("payment").phase == "completed");
+  c.sim.advance(2h);
+  CHECK(c.status().undone == fails);
+  CHECK(c.echoes() ==
+        std::string("reserve charge ship ") + (fails ? "recall refund release " : ""));
+  c.sim.advance(25h);
+  CHECK(c.status("payment").phase.empty());
+}
+
+TEST_CASE("an unknown outcome undoes a strict run only at a retry limit of its program") {
+  const bool has_limit = GENERATE(true, false);
+  const auto body = [](workflow& w, const job&) {
+    return w.effect(echo{"ship"}).undo(echo{"recall"}).get();
+  };
+  const auto options = has_limit ? effect_options{.retries = 2} : effect_options{};
+  scripted_cluster c(body, ruled_app(cancellation_rule::strict, options), at_level(7));
+  c.down = {"ship"};
+  c.send(job{});
+  c.sim.advance(13h);
+  CHECK(c.status().phase == (has_limit ? "failed" : "stuck"));
+  CHECK(c.echoes() == (has_limit ? "ship recall " : "ship "));
+}
+
+TEST_CASE("a strict function cannot catch an outage, and resume continues its run") {
+  const auto body = [](workflow& w, const job&) {
+    try {
+      return w.effect(echo{"ship"}).undo(echo{"recall"}).get();
+    } catch (const std::exception&) {
+      throw step_failed("not shipped");
+    }
+  };
+  scripted_cluster c(body, ruled_app(), at_level(7));
+  c.down = {"ship"};
+  c.send(job{});
+  c.sim.advance(13h);
+  CHECK_THAT(c.end(), Contains("stuck") && Contains("unknown outcome"));
+  c.down.clear();
+  c.send(workflow::resume{});
+  CHECK(c.end() == "completed: ship");
+}
+
+TEST_CASE("a strict workflow does not start below level 7") {
+  scripted_cluster c([](workflow& w, const job&) { return take_payment(w); }, ruled_app(),
+                     at_level(6));
+  CHECK_THAT(c.rejection_of(job{}), Contains("feature level 7"));
+}
+
+TEST_CASE("signals that a run leaves unread start the next runs, and so does a handler") {
+  const auto body = [](workflow& w, const job&) {
+    const auto said = w.signal<note>().get_for(1min);
+    auto text = w.effect(echo{said ? said->text : "nothing"}).get();
+    w.sleep(1min).get();
+    return text;
+  };
+  scripted_cluster c(body, ruled_app(cancellation_rule::stop), at_level(7));
+  for (const auto* text : {"a", "b", "c"}) {
+    REQUIRE(c.sim.await(c.run.start_again_and_signal(job{}, note{text})));
+  }
+  c.sim.advance(1h);
+  REQUIRE(c.sim.call(c.sim.ref<night_watch>("n"), launch{}));
+  c.sim.advance(1h);
+  CHECK(c.echoes() == "a b c nothing ");
+}
+
+TEST_CASE("one retry repeats all steps that a failure has dropped") {
+  const auto rule = GENERATE(cancellation_rule::strict, cancellation_rule::stop);
+  const auto body = [](workflow& w, const job&) {
+    std::vector<step<std::string>> mails;
+    for (const std::string page : {"a", "b"}) {
+      w.effect(echo{page}).get();
+      for (const auto* number : {"1", "2", "3"}) {
+        mails.push_back(w.effect(echo{page + number}, {.name = "mail", .max = 1, .per = 1min}));
+      }
+    }
+    std::string sent;
+    for (const auto& mail : mails) sent += mail.get();
+    return sent;
+  };
+  scripted_cluster c(body, ruled_app(rule), at_level(7));
+  bool is_empty = true;
+  c.sim.stub<echo>([&](const echo& e, const attempt&) -> outcome<std::string> {
+    if (is_empty && e.text == "a1") return reject("the account is empty");
+    return e.text;
+  });
+  CHECK(c.start_and_end() == "failed: the account is empty");
+  c.sim.advance(1h);
+  is_empty = false;
+  CHECK(c.control(durable::actor_action::retry_run).empty());
+  c.sim.advance(1h);
+  CHECK(c.end() == "completed: a1a2a3b1b2b3");
+}
+
+TEST_CASE("waiting for the result of a deleted run ends") {
+  scripted_cluster c([](workflow& w, const job&) { return ship_in_two_days(w); }, ruled_app(),
+                     at_level(7));
+  c.send(job{});
+  auto waiting = c.run.result(1h);
+  c.sim.advance(1min);
+  CHECK(c.control(durable::actor_action::erase).empty());
+  const auto ended = c.sim.await(std::move(waiting));
+  REQUIRE_FALSE(ended);
+  CHECK(ended.error().reason == error_reason::run_not_found);
+}
+
+}  // namespace
+}  // namespace troupe::workflow_test
