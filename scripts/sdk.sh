@@ -196,6 +196,9 @@ test_generated() {
   count_command run_generated --language python --seeds 1..10
   count_command run_generated --language typescript --seeds 1..10
   count_command run_generated --language cpp --seeds 1..50
+  count_command run_generated --orders strict --language python --seeds 1..5
+  count_command run_generated --orders strict --language typescript --seeds 1..5
+  count_command run_generated --orders strict --language cpp --seeds 1..30
   count_command run_generated --language python typescript cpp --seeds 1..5
   count_command run_generated --language plain-python plain-javascript pyc minified --seeds 1..5
   count_command run_generated --language agent-python --seeds 1..20

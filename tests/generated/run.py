@@ -8,6 +8,7 @@ import sys
 from collections import defaultdict
 from pathlib import Path
 
+import orders
 import programs
 import rules
 from history import History
@@ -68,7 +69,8 @@ class Search:
 
     def findings(self, histories: list[History]) -> dict[str, Violation]:
         """The first violation of each kind."""
-        found = [violation for each in histories for violation in rules.check(each)]
+        check = orders.check if "orders" in histories[0].program else rules.check
+        found = [violation for each in histories for violation in check(each)]
         found = found or [violation for each in histories[1:]
                           for violation in rules.compare(histories[0], each)]
         return {each.what: each for each in reversed(found)}
@@ -79,7 +81,8 @@ class Search:
     def try_seeds(self) -> bool:
         seeds = defaultdict(list)
         for seed in self.options.seeds:
-            program = programs.generate(seed, self.features)
+            program = (orders.generate(seed, self.options.orders) if self.options.orders
+                       else programs.generate(seed, self.features))
             plan = self.empty_plan(seed) if self.compares else None
             for title in self.findings(self.run(program, plan)):
                 seeds[title].append(seed)
@@ -98,8 +101,8 @@ class Search:
         plan = self.empty_plan(program["seed"]).replace(self.plan_file(program["seed"]))
         if title not in self.findings(self.run(program, plan)):
             self.stages[0].explore(program, None, lambda h: title in self.findings([h]))
-        position = 0
-        while position < len(candidates := list(programs.simpler(program))):
+        position, simpler = 0, orders.simpler if "orders" in program else programs.simpler
+        while position < len(candidates := list(simpler(program))):
             if title in self.findings(self.run(candidates[position], plan)):
                 program = candidates[position]
             else:
@@ -132,10 +135,13 @@ def main() -> int:
     add = parser.add_argument
     add("--language", nargs="+", choices=STAGES, required=True, help="several are compared")
     add("--seeds", type=seed_range, default="1..10", metavar="A..B", help="default: 1..10")
+    add("--orders", choices=["strict", "stop"], help="check the ledgers of orders, under this rule")
     add("--list", action="store_true", help="list the failures of all seeds, and shrink none")
     add("--repeat", type=Path, metavar="FILE", help="run a saved program with its plan")
     add("--directory", type=Path, default=BUILD / "generated", help="for saved programs and plans")
     options = parser.parse_args()
+    if options.orders and len(options.language) > 1:
+        parser.error("--orders takes one language, because its results depend on timing")
     search = Search(options)
     try:
         return int(not (search.repeat(options.repeat) if options.repeat else search.try_seeds()))

@@ -7,7 +7,7 @@ import json
 from collections.abc import Generator
 
 from history import RECOVERY_MS, Command, History, waits_of
-from programs import FLOWS, LONG_WAIT_MS, MINUTE_MS, SESSION, TIMER_MS
+from programs import FLOWS, HOUR_MS, LONG_WAIT_MS, MINUTE_MS, SESSION, TIMER_MS
 
 Task = Generator[dict, dict, object]
 ROUTES = {"retry": "retry-runs", "terminate": "terminate-runs", "delete": "delete-runs",
@@ -124,6 +124,14 @@ class Users:
                 yield from self.activate(2 if name == "upgrade" else 1)
             case "wait":
                 yield {"do": "wait", "ms": 1500}
+            case "hour" | "days":
+                yield {"do": "wait", "ms": HOUR_MS if name == "hour" else LONG_WAIT_MS}
+            case "weekend":
+                yield from self.pause_all(LONG_WAIT_MS, type="job")
+            case "cancel payment":
+                payments = [each for each in self.history.runs() if each.startswith(run + ".")
+                            and "pays" in self.history.statements[each.rpartition(".")[2]]]
+                yield from self.control("cancel", max(payments, key=len, default=run))
             case "outage":
                 self.history.crashes.append(self.history.now)
                 yield {"do": "kill workers"}

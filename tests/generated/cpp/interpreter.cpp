@@ -202,7 +202,7 @@ class interpreter {
     if (kind == "try") {
       try_block(s);
     } else if (kind == "parallel") {
-      parallel(s.at("body"));
+      parallel(s.at("body"), s.contains("blanket"));
     } else if (kind == "race") {
       race(s.at("body"));
     } else if (kind == "shielded") {
@@ -233,15 +233,15 @@ class interpreter {
     try {
       block(s.at("body"));
     } catch (const run_cancelled&) {
-      throw;
+      if (!s.contains("blanket")) throw;
     } catch (const std::runtime_error&) {
       block(s.at("catch"));
       if (s.value("rethrow", false)) throw;
     }
   }
 
-  /// Waits for all steps, and then throws the first error.
-  void parallel(const json& body) {
+  /// Waits for all steps, and then throws the first error unless it ignores them.
+  void parallel(const json& body, bool ignores_errors) {
     std::exception_ptr first;
     const auto all = start_all(body);
     for (std::size_t i = 0; i < all.size(); ++i) {
@@ -251,7 +251,7 @@ class interpreter {
         if (!first) first = std::current_exception();
       }
     }
-    if (first) std::rethrow_exception(first);
+    if (first && !ignores_errors) std::rethrow_exception(first);
   }
 
   void race(const json& body) {
@@ -344,12 +344,11 @@ class interpreter {
   trace trace_;
 };
 
-template <class Version, cancellation_rule Rule>
+template <class Version>
 struct job {
   TROUPE_FIELDS(job)
   using signals = list<typename Version::go>;
   using progress = workflow::progress<std::string>;
-  static constexpr auto cancellation = Rule;
 
   static trace run(workflow& w, const typename Version::input& given) {
     return interpreter<Version, job>(w).run(given);
@@ -357,15 +356,19 @@ struct job {
 };
 
 template <class Version>
-app with_types(app& made, bool stops) {
+app with_types(app& made) {
   if (current_program->value("retries_exceptions", false)) {
     made.actors<item_list<Version, true, retrying>, item_list<Version, false, retrying>>();
   } else {
     made.actors<item_list<Version, true>, item_list<Version, false>>();
   }
   made.actors<step_limits>();
-  return stops ? made.workflows<job<Version, cancellation_rule::stop>>()
-               : made.workflows<job<Version, cancellation_rule::interrupt>>();
+  return made.workflows<job<Version>>();
+}
+
+cancellation_rule rule_named(const json& name) {
+  if (name == "strict") return cancellation_rule::strict;
+  return name == "stop" ? cancellation_rule::stop : cancellation_rule::interrupt;
 }
 
 }  // namespace
@@ -374,11 +377,12 @@ app app_of(const json& program, std::uint32_t version, stage_link& link) {
   current_program = &program;
   current_link = &link;
   const milliseconds retention(program.at("lifetimes_ms").at(version - 1).get<std::int64_t>());
-  app made("generated", {.version = version, .workflow_retention = retention});
+  app made("generated", {.version = version,
+                         .workflow_retention = retention,
+                         .cancellation = rule_named(program.at("cancellation"))});
   made.shards(program.at("shards"));
   add_effects<0, 1, 2, 3>(made, program.at("option_sets"));
-  const bool stops = program.at("cancellation") == "stop";
-  return version == 1 ? with_types<version_1>(made, stops) : with_types<version_2>(made, stops);
+  return version == 1 ? with_types<version_1>(made) : with_types<version_2>(made);
 }
 
 }  // namespace troupe::generated

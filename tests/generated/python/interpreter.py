@@ -174,6 +174,9 @@ class Run:
     async def statement(self, s: dict) -> None:
         w = self.w
         match s["do"]:
+            case "try" if "blanket" in s:
+                with contextlib.suppress(Exception):
+                    await self.block(s["body"])
             case "try":
                 try:
                     await self.block(s["body"])
@@ -183,7 +186,7 @@ class Run:
                         raise
             case "parallel":
                 ends = await asyncio.gather(*map(self.statement, s["body"]), return_exceptions=True)
-                for error in filter(None, ends):
+                for error in [] if "blanket" in s else filter(None, ends):
                     raise error
             case "race":
                 steps = [self.start(each) for each in s["body"]]

@@ -137,14 +137,14 @@ export async function interpret(code, w, flow) {
       try {
         await block(s.body);
       } catch (error) {
-        if (!isCaught(error)) throw error;
+        if (!isCaught(error) && !s.blanket) throw error;
         await block(s.catch);
         if (s.rethrow) throw error;
       }
     },
     async parallel(s) {
       const failed = (await Promise.allSettled(s.body.map(statement))).find((end) => end.reason);
-      if (failed) throw failed.reason;
+      if (failed && !s.blanket) throw failed.reason;
     },
     async race(s) {
       const rivals = s.body.map(start);
