@@ -81,7 +81,7 @@ struct transfer {
 
 // The caller adds the effect handlers.
 inline troupe::app app() {
-  return troupe::app("patterns", {.cancellation = troupe::cancellation_rule::stop})
+  return troupe::app("patterns", {.cancellation = troupe::cancellation_rule::strict})
       .workflows<parcel, order, subscription, transfer>();
 }
 

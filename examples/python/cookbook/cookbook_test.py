@@ -11,6 +11,7 @@ import job_queue
 import large_table
 import lease
 import live_updates
+import nightly_workflow
 import rate_limiter
 import recurring_job
 import saga
@@ -128,6 +129,12 @@ def test_a_job_runs_once_a_day(troupe_simulation, capsys):
     sim.kill_leader()
     sim.advance(timedelta(days=2))
     assert capsys.readouterr().out.count("sweeping") == 3
+
+
+def test_a_workflow_runs_every_night(troupe_simulation, capsys):
+    sim = troupe_simulation(nightly_workflow.app)
+    sim.advance(timedelta(days=14))
+    assert capsys.readouterr().out.count("mailing the report") == 14
 
 
 def test_each_price_is_raised_once_despite_a_failover(troupe_simulation, monkeypatch):

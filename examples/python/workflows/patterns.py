@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import troupe
 
-app = troupe.App("patterns", cancellation="stop")
+app = troupe.App("patterns", cancellation="strict")
 
 
 def ship(item: str) -> str:

@@ -13,7 +13,7 @@ HOUR = timedelta(hours=1)
 
 
 def deployed(function, version=1):
-    app = troupe.App("rules", version=version, cancellation="stop")
+    app = troupe.App("rules", version=version, cancellation="strict")
     return app, app.workflow(name="example")(function)
 
 

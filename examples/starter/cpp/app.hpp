@@ -46,7 +46,7 @@ struct order {
   TROUPE_FIELDS(order)
   using signals = troupe::list<confirm>;
   // A cancelled run starts no further step, and its earlier steps are undone.
-  static constexpr auto cancellation = troupe::cancellation_rule::stop;
+  static constexpr auto cancellation = troupe::cancellation_rule::strict;
 
   /// After a wait this runs again with its steps' recorded results, so I/O belongs in an effect.
   static std::string run(troupe::workflow& w, const purchase& p) {

@@ -5,8 +5,8 @@ from datetime import timedelta
 
 import troupe
 
-# With "stop", a cancelled run starts no further step, and its earlier steps are undone.
-app = troupe.App("starter", cancellation="stop")
+# With "strict", a run is either done or undone: one that is cancelled or fails undoes its steps.
+app = troupe.App("starter", cancellation="strict")
 
 
 @app.actor

@@ -4,8 +4,8 @@ import * as z from "zod";
 
 export const HOUR_MS = 3_600_000;
 
-// With "stop", a cancelled run starts no further step, and its earlier steps are undone.
-export const app = new App("starter", { cancellation: "stop" });
+// With "strict", a run is either done or undone: one that is cancelled or fails undoes its steps.
+export const app = new App("starter", { cancellation: "strict" });
 
 /** Each key, such as "tea", has its own stored state and handles one command at a time. */
 export const Stock = actor("Stock", {

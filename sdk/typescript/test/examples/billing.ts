@@ -31,7 +31,7 @@ app.workflow(Subscription, async (w, { months }) => {
     if (await w.signal("stop").within(MONTH_MS)) break;
   }
   return paid;
-}, { cancellation: "stop" });
+}, { cancellation: "strict" });
 
 export async function trial(t: Trial): Promise<void> {
   const customers = ["ann", "bo"];

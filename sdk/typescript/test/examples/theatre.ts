@@ -38,7 +38,7 @@ app.workflow(Booking, async (w) => {
   await w.call(Seat, "a1", "hold", { guest }).undo(Seat, "a1", "release", { guest });
   if (!(await w.signal("paid").within(15 * MINUTE_MS))) throw new Reject("not paid");
   await w.call(Seat, "a1", "sell", { guest });
-}, { cancellation: "stop" });
+}, { cancellation: "strict" });
 
 export async function trial(t: Trial): Promise<void> {
   const guests = ["ann", "bo"];

@@ -38,7 +38,7 @@ app.workflow(Trip, async (w) => {
   await w.step("charge", hold, `${w.key} charge`).undo(release);
   await w.step("mail", () => undefined);
   return "booked";
-}, { cancellation: "stop" });
+}, { cancellation: "strict" });
 
 export async function trial(t: Trial): Promise<void> {
   const keys = ["t1", "t2"];
