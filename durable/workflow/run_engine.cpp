@@ -402,6 +402,10 @@ encoded_outcome run_engine::retry() {
   if (header.has(run_mark::lost_work) && steps_to_repeat().empty()) {
     return refuse("it has cancelled its children, which cannot continue; start another run");
   }
+  const auto is_undone = [&](auto step) { return journal_.step(step).has(record_flag::undone); };
+  if (header.has(run_mark::undone) && std::ranges::any_of(steps_to_repeat(), is_undone)) {
+    return refuse("its child has undone its steps; start another run");
+  }
   const auto dropped = backend_.supports(codec::feature::lossless_endings)
                            ? dropped_steps(SIZE_MAX)
                            : std::vector<step_number>();

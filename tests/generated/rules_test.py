@@ -5,6 +5,7 @@ import contextlib
 import copy
 import unittest
 
+import orders
 import rules
 from history import Attempt, Command, History, Note
 
@@ -653,6 +654,33 @@ class Rules(unittest.TestCase):
         self.assertEqual(list(rules.compare(self.h, other)), [])
         self.attempt("book")
         self.assertEqual([each.part for each in rules.compare(self.h, other)], ["attempts"])
+
+
+class Orders(unittest.TestCase):
+    PROGRAM = {"flows": {"a": [{"id": entry, "do": "effect", "entry": entry, "options": {}}
+                               for entry in ("charge", "refund", "ship")]}}
+
+    def faults(self, phase, *entries, cancels=True):
+        h = History(self.PROGRAM, statuses={"a1": [{"phase": phase, "undone": phase == "failed"}]})
+        h.attempts += [Attempt("a1", entry, str(key), "ok", 0, 0)
+                       for key, entry in enumerate(entries)]
+        h.commands += [Command("cancel", "a1", {}, 0)] * cancels
+        return [each.what for each in orders.check(h)]
+
+    def test_an_order_may_be_done_undone_or_stuck(self):
+        self.assertEqual(self.faults("completed", "charge", "ship"), [])
+        self.assertEqual(self.faults("failed", "charge", "refund"), [])
+        self.assertEqual(self.faults("stuck", "charge"), [])
+
+    def test_any_other_ledger_is_wrong(self):
+        for what, *history in [
+                ("an order is both refunded and shipped", "failed", "charge", "ship", "refund"),
+                ("an order is refunded twice", "failed", "charge", "refund", "refund"),
+                ("an order is paid for, and neither shipped nor stuck", "failed", "charge"),
+                ("a refunded order has completed", "completed", "charge", "refund")]:
+            self.assertEqual(self.faults(*history), [what])
+        self.assertEqual(self.faults("failed", "charge", "refund", cancels=False),
+                         ["time alone has undone an order"])
 
 
 if __name__ == "__main__":

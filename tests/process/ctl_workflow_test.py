@@ -115,6 +115,19 @@ class WorkflowCommandsTest(unittest.TestCase):
         self.assertIn("deleted shipment/p", self.workflow("delete", "p"))
         self.assertEqual(self.keys("--prefix", "p"), [])
 
+    def test_a_key_is_reused_and_a_pause_and_a_missing_actor_are_shown(self):
+        self.workflow("start", "r", '{"item":"cup"}')
+        self.workflow("terminate", "r")
+        self.workflow("start", "r", '{"item":"mug"}', "--reuse-key")
+        self.wait_shown("r", "waiting for: signal approve")
+        self.assertIn("mug", self.workflow("show", "r"))
+        self.assertNotIn("paused: ", self.workflow("show", "r"))
+        self.cluster.ctl("actor", "pause", APP, "shipment", "r")
+        self.assertIn("paused: ", self.workflow("show", "r"))
+        self.cluster.ctl("actor", "resume", APP, "shipment", "r")
+        self.workflow("delete", "r")
+        self.assertIn("there is no actor", self.cluster.ctl("actor", "delete", APP, "depot", "typo"))
+
     def test_runs_are_selected_by_version_and_time_and_changed_in_pages(self):
         node = self.cluster.nodes[2]
         keys = [f"m{number:02}" for number in range(30)]

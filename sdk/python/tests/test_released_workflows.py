@@ -516,7 +516,7 @@ def test_an_input_a_signal_and_a_result_are_validated_once_and_not_in_replays(en
         {"cents": cents} for cents in (110, 210, 310)]
 
 
-def test_an_input_that_breaks_a_constraint_of_a_child_fails_the_step(engine):
+def test_an_input_that_breaks_a_constraint_of_a_child_stops_the_run(engine):
     async def flow(w: troupe.Workflow, left: Annotated[int, pydantic.Field(gt=0)]) -> None:
         await w.child(declared, "child", left - 1)
 
@@ -526,7 +526,8 @@ def test_an_input_that_breaks_a_constraint_of_a_child_fails_the_step(engine):
     shard.call("W", "k", "start", left=1)
     shard.drain()
     status = shard.call("W", "k", "status")["value"]
-    assert (status["phase"], status["error"]) == ("failed", "left: Input should be greater than 0")
+    assert status["phase"] == ("stuck" if isinstance(shard, LiveShard) else "failed")
+    assert "left: Input should be greater than 0" in status["error"]
 
 
 def test_a_decoded_set_has_the_same_order_in_every_process(engine):

@@ -330,6 +330,7 @@ def test_reuse_key_replaces_only_a_run_that_has_ended_along_with_its_children(sh
             w.set_progress(1)
             return ""
         text = (await w.signal(Go)).text
+        await w.signal(Go)  # Unread, it would start the next run.
         await w.child(shop.parcel, f"{w.key}-0")
         return f"{round} {text}"
 
@@ -340,7 +341,7 @@ def test_reuse_key_replaces_only_a_run_that_has_ended_along_with_its_children(sh
     for round in (1, 2):
         request = again.options(idempotency_key=f"request {round}")
         assert request.start_and_signal(Go("first"), round) is True
-        assert again.start_and_signal(Go("unread"), 9) is False
+        assert again.start_and_signal(Go("second"), 9) is False
         assert again.start(round) is False
         shop.after()
         parcel.signal(Go())

@@ -318,6 +318,20 @@ def test_a_filter_terminates_the_children_of_a_finished_run_only_if_it_names_its
         assert shop.end("parcel")[0] == phase
 
 
+def test_a_run_whose_child_has_undone_itself_cannot_be_retried(shop: Shop) -> None:
+    async def order(w: troupe.Workflow) -> None:
+        await w.child(shop.job, "payment")
+
+    async def payment(w: troupe.Workflow) -> None:
+        await w.step("charge", shop.note, "charge").undo(shop.note, "refund")
+        raise troupe.StepFailed("fraud")
+
+    shop.start(order=order, payment=payment)
+    assert shop.end() == ("failed", "fraud", True)
+    shop.operate("retry-runs")
+    assert shop.end() == ("failed", "fraud", True)
+
+
 def test_waiting_for_a_deleted_run_ends(shop: Shop) -> None:
     shop.start(order=shop.ship_later)
     statuses = shop.run("order").follow()
@@ -330,11 +344,15 @@ def test_waiting_for_a_deleted_run_ends(shop: Shop) -> None:
 
 def test_a_strict_run_waits_for_a_worker_whose_sdk_can_continue_it(
         shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
-    shop.start(order=shop.ship_later)
+    async def order(w: troupe.Workflow) -> None:
+        await w.sleep(2 * MINUTE)
+        await w.step("ship", shop.note, "ship")
+
+    shop.start(order=order)
     for level, done in [(6, []), (7, ["ship"])]:
         monkeypatch.setattr(worker, "SDK_LEVEL", level)
         for each in shop.sim.workers:
             each.kill()
         shop.sim.start_worker()
-        shop.sim.advance(3 * DAY)
+        shop.sim.advance(3 * MINUTE)
         assert shop.done == done

@@ -49,7 +49,7 @@ TEST_CASE("a strict run that is undone fails, although its function catches the 
                      ruled_app(is_strict ? cancellation_rule::strict : cancellation_rule::stop),
                      at_level(7));
   c.send(job{});
-  c.sim.advance(1min);
+  c.sim.run_for(1min);
   c.send(workflow::cancel{});
   CHECK(c.end("payment") == (is_strict ? strictly_undone : "completed: paid anyway"));
   CHECK(c.end() == strictly_undone);
@@ -72,13 +72,13 @@ TEST_CASE("a cancellation reaches a finished child's children, but no detached o
   };
   scripted_cluster c(body, ruled_app(), at_level(7));
   c.send(job{});
-  c.sim.advance(1min);
+  c.sim.run_for(1min);
   CHECK(c.end("dispatch") == "completed: dispatched");
   c.send(workflow::cancel{});
   CHECK(c.end() == strictly_undone);
   CHECK(c.end("dispatch") == strictly_undone);
   CHECK(c.end("parcel") == strictly_undone);
-  c.sim.advance(49h);
+  c.sim.run_for(49h);
   CHECK(c.end("gift") == "completed: ship");
   CHECK(c.echoes() == "charge refund ship ");
 }
@@ -96,13 +96,13 @@ TEST_CASE("a completed child is kept until its owner ends, and is undone in reve
   };
   scripted_cluster c(body, ruled_app(), at_level(7));
   c.send(job{});
-  c.sim.advance(71h);
+  c.sim.run_for(71h);
   CHECK(c.status("payment").phase == "completed");
-  c.sim.advance(2h);
+  c.sim.run_for(2h);
   CHECK(c.status().undone == fails);
   CHECK(c.echoes() ==
         std::string("reserve charge ship ") + (fails ? "recall refund release " : ""));
-  c.sim.advance(25h);
+  c.sim.run_for(25h);
   CHECK(c.status("payment").phase.empty());
 }
 
@@ -115,7 +115,7 @@ TEST_CASE("an unknown outcome undoes a strict run only at a retry limit of its p
   scripted_cluster c(body, ruled_app(cancellation_rule::strict, options), at_level(7));
   c.down = {"ship"};
   c.send(job{});
-  c.sim.advance(13h);
+  c.sim.run_for(13h);
   CHECK(c.status().phase == (has_limit ? "failed" : "stuck"));
   CHECK(c.echoes() == (has_limit ? "ship recall " : "ship "));
 }
@@ -131,7 +131,7 @@ TEST_CASE("a strict function cannot catch an outage, and resume continues its ru
   scripted_cluster c(body, ruled_app(), at_level(7));
   c.down = {"ship"};
   c.send(job{});
-  c.sim.advance(13h);
+  c.sim.run_for(13h);
   CHECK_THAT(c.end(), Contains("stuck") && Contains("unknown outcome"));
   c.down.clear();
   c.send(workflow::resume{});
@@ -155,9 +155,9 @@ TEST_CASE("signals that a run leaves unread start the next runs, and so does a h
   for (const auto* text : {"a", "b", "c"}) {
     REQUIRE(c.sim.await(c.run.start_again_and_signal(job{}, note{text})));
   }
-  c.sim.advance(1h);
+  c.sim.run_for(1h);
   REQUIRE(c.sim.call(c.sim.ref<night_watch>("n"), launch{}));
-  c.sim.advance(1h);
+  c.sim.run_for(1h);
   CHECK(c.echoes() == "a b c nothing ");
 }
 
@@ -182,10 +182,10 @@ TEST_CASE("one retry repeats all steps that a failure has dropped") {
     return e.text;
   });
   CHECK(c.start_and_end() == "failed: the account is empty");
-  c.sim.advance(1h);
+  c.sim.run_for(1h);
   is_empty = false;
   CHECK(c.control(durable::actor_action::retry_run).empty());
-  c.sim.advance(1h);
+  c.sim.run_for(1h);
   CHECK(c.end() == "completed: a1a2a3b1b2b3");
 }
 
@@ -194,7 +194,7 @@ TEST_CASE("waiting for the result of a deleted run ends") {
                      at_level(7));
   c.send(job{});
   auto waiting = c.run.result(1h);
-  c.sim.advance(1min);
+  c.sim.run_for(1min);
   CHECK(c.control(durable::actor_action::erase).empty());
   const auto ended = c.sim.await(std::move(waiting));
   REQUIRE_FALSE(ended);

@@ -227,6 +227,7 @@ test("reuseKey replaces only a run that has ended, along with its children", asy
   const { sim, run, after } = await start(t, async (w, round) => {
     if (round === 0) return w.setProgress(1);
     const { text } = await w.signal("go");
+    await w.signal("go"); // Unread, it would start the next run.
     await w.child(Parcel, `${w.key}-0`, {});
     return `${round} ${text}`;
   });

@@ -154,12 +154,6 @@ void test("a handler starts a run again after its end", async (t) => {
   assert.deepEqual([(await end())[0], done], ["completed", ["charge", "charge"]]);
 });
 
-void test("waiting for a run that no longer exists ends", async (t) => {
-  const { run, end } = await start(t, { order: pay });
-  await end(6 * DAY_MS);
-  await assert.rejects(run.result(), { reason: "run_not_found" });
-});
-
 void test("a handler reads the virtual time from Temporal.Now", async (t) => {
   v8.setFlagsFromString("--harmony-temporal");
   temporal.Temporal ??= vm.runInNewContext("globalThis.Temporal") as Temporal | undefined;

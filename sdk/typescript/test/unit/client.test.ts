@@ -134,6 +134,9 @@ test("a run's result is awaited with a held query, or else with its events", asy
     ended_ms: null, steps: 0, queued_signals: 0, waiting_for: [], result: null,
   };
   const event = (step: number) => ({ cursor: "c1", value: { phase: "running", error: "", step } });
+  const first = await node.next();
+  assert.equal(first.headers.prefer, undefined, "the first query learns that the run exists");
+  first.respond(running);
   const exchanges = [
     ["status", running, { "Preference-Applied": "wait=10" }],
     ["status", running],
@@ -148,6 +151,19 @@ test("a run's result is awaited with a held query, or else with its events", asy
     request.respond(body, 200, headers);
   }
   assert.equal(await result, 7);
+});
+
+test("waiting for a run ends when it is deleted", async (t) => {
+  const node = await FakeNode.start(t);
+  const run = clientOf(t, { endpoints: node.endpoint }).workflow(workflow("Job", {}), "j");
+  const waiting = assert.rejects(run.result(), { reason: "run_not_found" });
+  for (const phase of ["running", ""]) {
+    (await node.next()).respond({
+      phase, version: 1, error: "", cancel_requested: false, started_ms: 0,
+      ended_ms: null, steps: 0, queued_signals: 0, waiting_for: [], result: null,
+    });
+  }
+  await waiting;
 });
 
 test("a watch outlasts several tokens, unless the function repeats an expired one", async (t) => {

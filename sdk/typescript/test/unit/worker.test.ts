@@ -249,7 +249,7 @@ test("a full worker checks starts that have rules, and names a missing cancellat
     .map((to) => ({ id: to, type: "Mail", items: [item("check", "start", { to })] })) });
   const { finished = [] } = parse(await one.next());
   await worker.stop();
-  assert.equal(poll.url.search, "?check=Mail");
+  assert.equal(poll.url.search, "?check=Mail&sdk_level=7");
   assert.match(JSON.stringify(finished), /Mail.start.to.*invalid_argument.*"results":\[\{\}\]/);
   assert.equal(log.filter((line) => line.includes("one wait of Mail;")).length, 1);
 });
