@@ -38,18 +38,20 @@ def test_cancelling_a_parent_undoes_its_children(sim):
     assert (run.status().phase, sorted(recalled)) == ("failed", ["desk", "lamp"])
 
 
-def test_a_failed_child_fails_its_parent_and_its_sibling_continues(sim):
+def test_a_failed_child_fails_its_parent_and_its_sibling_is_undone(sim):
     def ship(item):
         if item == "lamp":
             raise troupe.Reject("too fragile")
         return "track"
 
+    recalled = []
     sim.stub("ship", ship)
+    sim.stub("undo ship", lambda item: recalled.append(item))
     run = sim.client.workflow(patterns.order, "o1")
     run.start(["lamp", "desk"])
     with pytest.raises(troupe.Error, match="too fragile"):
         run.result()
-    assert sim.client.workflow(patterns.parcel, "o1-1").result() == "track"
+    assert (recalled, run.status().undone) == (["desk"], True)
 
 
 def test_a_restart_empties_the_journal_and_bills_each_month_once(sim):

@@ -464,7 +464,8 @@ export class Effects {
     const text = shorten(`attempt ${attempts} failed: ${describe(error)}${detailsOf(error)}`);
     const ageMs = this.#run.clockMs() - startedMs - queuedForMs;
     const isFinal = attempts > retries || ageMs >= retryPeriodMs;
-    if (isFinal && attempts <= retries && retryPeriodMs === RETRY_PERIOD_MS) this.#noteUnknown(step);
+    const isAtOwnLimit = attempts > retries || retryPeriodMs !== RETRY_PERIOD_MS;
+    if (isFinal && !isAtOwnLimit) this.#noteUnknown(step);
     const delayMs = backoffMs(attempts, retryDelayMinMs, retryDelayMaxMs, this.#clock);
     const pauseMs = error instanceof Retry ? error.afterMs : delayMs;
     const isExpected = error instanceof Retry || this.#isCancelled(step);
