@@ -165,7 +165,10 @@ def reused_keys_start_one_run(h: History) -> Violations:
         code = each.error and each.error["code"]
         if code == "refused" or code == "invalid_argument" and not has_unknown_field:
             yield Violation("a key cannot be reused", run, unique, str(each.error))
-        if not each.error and each.value != (unique in inputs):
+        # A signal that another start's run has left unread starts the next run.
+        may_follow = each.value is False and any(
+            other.key == run and other is not each for other in commands)
+        if not each.error and each.value != (unique in inputs) and not may_follow:
             yield Violation("a start is wrong about its run", run, unique)
         if each.value is False and each.subject["phase"] in ("", "completed") and not any(
                 other.sent <= each.replied for other in others):
@@ -180,8 +183,11 @@ def reused_keys_start_one_run(h: History) -> Violations:
 
 
 def sessions_are_separate(h: History) -> Violations:
-    """A session takes the signal that came with its own start, and can start its child."""
+    """A session takes the signal that came with its own start, or one that the previous session
+    has left unread, and can start its child."""
     begun = {note.value["id"] for note in h.noted("receives") if note.step == "input"}
+    begun |= {each.body["id"] for each in h.commands
+              if each.name == "reuse key" and each.may_be_applied and each.value is not True}
     for note in [each for each in h.notes if each.run.startswith(SESSION)]:
         if note.what == "failed" or note.what == "receives" and note.value["id"] not in begun:
             yield Violation("an earlier run reaches the next one", note.run, note.step)

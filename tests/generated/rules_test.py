@@ -635,10 +635,11 @@ class Rules(unittest.TestCase):
         with self.breaks("a repeated start begins another run"):
             again.subject["status"]["started_ms"] = again.sent
 
-    def test_a_session_gets_no_signal_of_the_earlier_one(self):
+    def test_a_session_gets_only_signals_that_came_with_a_start(self):
         self.reuse("m1", True, ""), self.reuse("m2", False, "running")
+        self.h.notes.append(Note("session-a", "nap", "receives", {"id": "m2", "extra": ""}))
         with self.breaks("an earlier run reaches the next one"):
-            self.h.notes.append(Note("session-a", "nap", "receives", {"id": "m2", "extra": ""}))
+            self.h.notes[-1].value["id"] = "m3"
 
     def test_a_stand_in_is_compared_only_up_to_the_repairs(self):
         self.note("book", "started")
