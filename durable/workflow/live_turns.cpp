@@ -342,14 +342,14 @@ void live_run::check_step(const run_record& record) {
   const auto kind = static_cast<step_kind>(record.how);
   const auto what = describe_step(record.step, {kind, record.name, record.type, record.key});
   const bool is_message = kind == step_kind::call || kind == step_kind::send;
-  const bool has_level_7 = backend_.supports(codec::feature::strict_runs);
-  if (has_level_7 && undoes_child({kind, record.name})) {
+  const bool has_strict_runs = backend_.supports(codec::feature::strict_runs);
+  if (has_strict_runs && undoes_child({kind, record.name})) {
     check_undo_step(record);
   } else if (is_await({kind, record.name})) {
     require_rule(handler_in(backend_.active_schema(), record.type, live_child_name) != nullptr,
                  "a step awaits the result of a type that is not a workflow");
   } else if (is_message || kind == step_kind::child) {
-    const bool starts_run = !is_message || (has_level_7 && detaches_child({kind, record.name}));
+    const bool starts_run = !is_message || (has_strict_runs && detaches_child({kind, record.name}));
     const auto* const handler = handler_in(backend_.active_schema(), record.type,
                                            starts_run ? live_child_name : record.name);
     const bool may_query =

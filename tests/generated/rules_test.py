@@ -639,7 +639,7 @@ class Rules(unittest.TestCase):
         self.reuse("m1", True, ""), self.reuse("m2", False, "running")
         self.h.notes.append(Note("session-a", "nap", "receives", {"id": "m2", "extra": ""}))
         with self.breaks("an earlier run reaches the next one"):
-            self.h.notes[-1].value["id"] = "m3"
+            self.h.commands[-1].name = "signal"
 
     def test_a_stand_in_is_compared_only_up_to_the_repairs(self):
         self.note("book", "started")

@@ -65,7 +65,7 @@ class AdminConditionsTest(unittest.TestCase):
     def test_a_request_that_asks_for_nothing_more_is_accepted(self):
         for query, body in [("", "{}"), ("", " \n"), ("", "null"), ("", "username=a&password=b"),
                             ("?timeout_ms=900&timeout_ms=900&_=1", ""), ("", '""'), ("", "by=cron"),
-                            ("?user=cron&reason=a&reason=b", '{"note":1,"note":2,"dry_run":false}')]:
+                            ("?user=cron&why=a&why=b", '{"note":1,"note":2,"dry_run":false}')]:
             response = self.send("POST /admin/v1/last-backup", query, body, FORM)
             self.assertEqual(response.status, 200, (query, body))
         self.assertEqual(self.send("PUT /kv/v1/key", "?tag=web&tag=eu", "value").status, 200)

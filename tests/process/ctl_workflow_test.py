@@ -126,7 +126,8 @@ class WorkflowCommandsTest(unittest.TestCase):
         self.assertIn("paused: ", self.workflow("show", "r"))
         self.cluster.ctl("actor", "resume", APP, "shipment", "r")
         self.workflow("delete", "r")
-        self.assertIn("there is no actor", self.cluster.ctl("actor", "delete", APP, "depot", "typo"))
+        output = self.cluster.ctl("actor", "delete", APP, "depot", "typo")
+        self.assertIn("there is no actor", output)
 
     def test_runs_are_selected_by_version_and_time_and_changed_in_pages(self):
         node = self.cluster.nodes[2]
