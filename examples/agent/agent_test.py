@@ -76,7 +76,8 @@ def test_stop_interrupts_the_model(sim):
     run = say(sim, "Hello")
     next(event for event in run.watch() if event.value.step)
     sim.client.ref(Chat, "c").call(Chat.stop)
-    run.result()
+    with pytest.raises(troupe.Error, match="the run was cancelled"):
+        run.result()
     assert transcript(sim) == [Message("user", "Hello"), Message("notice", "Stopped.")]
 
 
