@@ -125,10 +125,10 @@ async def converse(w: troupe.Workflow, chat: str) -> str:
 
 async def use_tool(w: troupe.Workflow, call: ToolCall) -> str:
     if call.name == "email":
-        return await w.step("email", tools.email, call.argument)
+        return await w.options(retries=5).step("email", tools.email, call.argument)
     if call.name not in ("search", "summarize"):
         return f"There is no tool named {call.name}."
-    found = await w.step("search", tools.search, call.argument)
+    found = await w.options(retries=5).step("search", tools.search, call.argument)
     if call.name == "summarize":
         summaries = await asyncio.gather(*(
             w.options(limit=MODEL_LIMIT, retries=5).step("summarize", model.summarize, document)

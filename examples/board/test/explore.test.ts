@@ -52,7 +52,7 @@ test("a subscription renews, and its last month outlasts a cancellation", async 
   await sim.advance(2.5 * MONTH_MS);
   const run = sim.client.workflow(Subscription, "ann/1");
   await run.cancel();
-  await run.result();
+  await assert.rejects(run.result(), /the run was cancelled/);
   for (let i = 0; i <= FREE_CARDS; i++) await board.call("addCard", { title: "paid" });
   await sim.advance(MONTH_MS);
   await assert.rejects(board.call("addCard", { title: "unpaid" }), { code: "refused" });
