@@ -166,8 +166,10 @@ def reused_keys_start_one_run(h: History) -> Violations:
         if code == "refused" or code == "invalid_argument" and not has_unknown_field:
             yield Violation("a key cannot be reused", run, unique, str(each.error))
         # A signal that another start's run has left unread starts the next run.
+        began = min((note.time for note in h.noted("receives", run)
+                     if note.step == "input" and note.value["id"] == unique), default=0)
         may_follow = each.value is False and any(
-            other.key == run and other is not each for other in commands)
+            each.sent - RECOVERY_MS <= note.time <= began for note in h.noted("returns", run))
         if not each.error and each.value != (unique in inputs) and not may_follow:
             yield Violation("a start is wrong about its run", run, unique)
         if each.value is False and each.subject["phase"] in ("", "completed") and not any(

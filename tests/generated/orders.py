@@ -17,6 +17,8 @@ OPTION_SETS: list[dict] = [{}, {"retries": 1}, {"timeout": 1000}, {"at_most_once
 COMMANDS = ["cancel", "cancel payment", "resume", "retry", "pause"]
 # These take too long for a plan.
 WAITS = ["wait", "wait", "hour", "days", "weekend"]
+ALWAYS_REJECTED = ["reject"] * 20
+OPTIONAL_ENTRIES = ("mail", "coupon", "restore")  # Their failures end no order.
 
 
 class Generator:
@@ -54,11 +56,16 @@ class Generator:
 
     def extras(self) -> list[dict]:
         """What an order can do without, so that its program ignores every error."""
-        match self.pick(["none", "none", "sleep", "try", "try", "settled"]):
+        match self.pick(["none", "none", "sleep", "try", "try", "settled", "coupon"]):
             case "sleep":
                 return [self.sleep()]
             case "try":
                 body = [self.effect("mail", may_fail=True), *[self.sleep()] * self.often(0.4)]
+                return [self.new("try", body=body, catch=[], rethrow=False, blanket=True)]
+            case "coupon":
+                undo = self.undo("restore") | {"replies": ALWAYS_REJECTED * self.often(0.5)}
+                body = [self.new("effect", entry="coupon", options={}, undo=undo,
+                                 replies=ALWAYS_REJECTED * self.often(0.5))]
                 return [self.new("try", body=body, catch=[], rethrow=False, blanket=True)]
             case "settled":
                 body = [self.effect("mail", may_fail=True), self.sleep()]
@@ -88,6 +95,9 @@ class Generator:
 
     def order(self) -> list[dict]:
         body = self.payment(depth=2)
+        if not any(each["do"] == "child" for each, _ in programs.walk(body)) and self.often(0.4):
+            # Only an order that refunds by itself can wait for this parcel first.
+            body.insert(0, self.child(self.shipment(depth=0, is_awaited=False), no_wait=True))
         for _ in range(self.pick([1, 1, 2])):
             body += self.shipment(depth=self.pick([0, 2, 3]), is_awaited=True)
         body += self.extras()
@@ -126,6 +136,7 @@ class Account:
     refunds: set[str] = field(default_factory=set)
     shipments: set[str] = field(default_factory=set)  # By their steps, as are the recalls.
     recalls: set[str] = field(default_factory=set)
+    has_shipped_late: bool = False  # After a refund.
 
 
 def account_of(h: History, order: str) -> Account:
@@ -139,6 +150,7 @@ def account_of(h: History, order: str) -> Account:
                     account.refunds.add(each.key)
                 case "ship":
                     account.shipments.add(each.step)
+                    account.has_shipped_late |= bool(account.refunds)
                 case "recall":
                     account.recalls.add(each.step.removeprefix("undo "))
     return account
@@ -165,19 +177,25 @@ def faults_of(h: History, order: str) -> Iterator[str]:
         yield "an order is refunded twice"
     if len(account.charges) > 1:
         yield "an order is charged twice"
-    if "stuck" in phases:
-        return
-    shipped = account.shipments - account.recalls
-    if "running" in phases:
+    shipped, is_stuck = account.shipments - account.recalls, "stuck" in phases
+    if "running" in phases and not is_stuck:
         yield "an order neither ends nor is stuck"
     elif account.refunds and shipped:
         yield "an order is both refunded and shipped"
+    elif account.has_shipped_late:
+        yield "an order is shipped after its refund"
     elif account.refunds and status["phase"] == "completed":
         yield "a refunded order has completed"
-    elif account.charges and not account.refunds and (
+    elif account.charges and not account.refunds and not is_stuck and (
             shipped != parcels_of(h, h.program["flows"][order[0]])):
         yield "an order is paid for, and neither shipped nor stuck"
-    if account.refunds and status["phase"] == "failed" and not status.get("undone"):
+    undos = {each.step: each.reply for each in h.attempts  # The last reply to each.
+             if each.run.partition(".")[0] == order and each.step.startswith("undo ")}
+    has_left_work = "reject" in undos.values()
+    if status.get("undone"):
+        if has_left_work or not undos:
+            yield "an order wrongly says that it was undone"
+    elif account.refunds and status["phase"] == "failed" and not has_left_work:
         yield "a refunded order does not say that it was undone"
     if account.refunds and is_healthy(h, order):
         yield "time alone has undone an order"
@@ -191,6 +209,5 @@ def is_healthy(h: History, order: str) -> bool:
     steps = [(h.statements[each.step], each.reply) for each in h.attempts if is_own(each.run)]
     return not (any(each.name == "cancel" and is_own(each.key) for each in h.commands)
                 or any(is_own(each.run) for each in h.noted("fails"))
-                or any(s["entry"] != "mail" and (reply == "reject" or s["options"].keys()
-                                                 & {"retries", "at_most_once"})
-                       for s, reply in steps))
+                or any(reply == "reject" or s["options"].keys() & {"retries", "at_most_once"}
+                       for s, reply in steps if s["entry"] not in OPTIONAL_ENTRIES))

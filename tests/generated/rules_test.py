@@ -619,6 +619,14 @@ class Rules(unittest.TestCase):
         with self.breaks("a key cannot be reused"):
             second.value, second.error = None, {"code": "refused"}
 
+    def test_an_unread_signal_starts_a_run_only_after_the_earlier_one_has_returned(self):
+        self.reuse("m1", True, ""), self.reuse("m2", False, "running")
+        returns = Note("session-a", "", "returns", [], self.h.now)
+        self.h.notes += [returns, Note("session-a", "input", "receives",
+                                       {"id": "m2", "extra": ""}, self.h.now + 10)]
+        with self.breaks("a start is wrong about its run"):
+            returns.time += 20
+
     def test_a_start_with_a_field_of_version_2_is_rejected_only_while_going_back(self):
         start = self.reuse("m1", None, "")
         start.body["extra"], start.error = "m1", {"code": "invalid_argument"}
@@ -658,29 +666,41 @@ class Rules(unittest.TestCase):
 
 
 class Orders(unittest.TestCase):
-    PROGRAM = {"flows": {"a": [{"id": entry, "do": "effect", "entry": entry, "options": {}}
-                               for entry in ("charge", "refund", "ship")]}}
+    PROGRAM = {"flows": {"a": [
+        {"id": entry, "do": "effect", "entry": entry, "options": {},
+         "undo": {"entry": undo, "options": {}}}
+        for entry, undo in [("charge", "refund"), ("ship", "recall"), ("coupon", "restore")]]}}
+    STEPS = {"refund": "undo charge", "recall": "undo ship", "restore": "undo coupon"}
 
     def faults(self, phase, *entries, cancels=True):
-        h = History(self.PROGRAM, statuses={"a1": [{"phase": phase, "undone": phase == "failed"}]})
-        h.attempts += [Attempt("a1", entry, str(key), "ok", 0, 0)
+        """The phase "undone" is that of a failed order. The service rejects each "restore"."""
+        status = {"phase": phase.replace("undone", "failed"), "undone": phase == "undone"}
+        h = History(self.PROGRAM, statuses={"a1": [status]})
+        h.attempts += [Attempt("a1", self.STEPS.get(entry, entry), str(key),
+                               "reject" if entry == "restore" else "ok", 0, 0)
                        for key, entry in enumerate(entries)]
         h.commands += [Command("cancel", "a1", {}, 0)] * cancels
         return [each.what for each in orders.check(h)]
 
     def test_an_order_may_be_done_undone_or_stuck(self):
         self.assertEqual(self.faults("completed", "charge", "ship"), [])
-        self.assertEqual(self.faults("failed", "charge", "refund"), [])
+        self.assertEqual(self.faults("undone", "charge", "ship", "recall", "refund"), [])
+        self.assertEqual(self.faults("failed", "charge", "coupon", "restore", "refund"), [])
         self.assertEqual(self.faults("stuck", "charge"), [])
 
     def test_any_other_ledger_is_wrong(self):
         for what, *history in [
-                ("an order is both refunded and shipped", "failed", "charge", "ship", "refund"),
-                ("an order is refunded twice", "failed", "charge", "refund", "refund"),
+                ("an order is both refunded and shipped", "undone", "charge", "ship", "refund"),
+                ("an order is both refunded and shipped", "stuck", "charge", "ship", "refund"),
+                ("an order is shipped after its refund", "undone", "refund", "ship", "recall"),
+                ("an order is refunded twice", "undone", "charge", "refund", "refund"),
                 ("an order is paid for, and neither shipped nor stuck", "failed", "charge"),
+                ("an order wrongly says that it was undone", "undone"),
+                ("an order wrongly says that it was undone", "undone", "restore", "refund"),
+                ("a refunded order does not say that it was undone", "failed", "refund"),
                 ("a refunded order has completed", "completed", "charge", "refund")]:
             self.assertEqual(self.faults(*history), [what])
-        self.assertEqual(self.faults("failed", "charge", "refund", cancels=False),
+        self.assertEqual(self.faults("undone", "charge", "refund", cancels=False),
                          ["time alone has undone an order"])
 
 

@@ -332,6 +332,108 @@ def test_a_run_whose_child_has_undone_itself_cannot_be_retried(shop: Shop) -> No
     assert shop.end() == ("failed", "fraud", True)
 
 
+def test_a_child_whose_undoable_step_was_rejected_gets_its_parents_undo_step(shop: Shop) -> None:
+    async def payment(w: troupe.Workflow) -> None:
+        with contextlib.suppress(troupe.StepFailed):
+            await shop.step(w, "coupon", "restore")
+        await w.step("charge", shop.note, "charge")
+
+    async def order(w: troupe.Workflow) -> None:
+        await w.child(shop.job, "payment").undo_options().undo(shop.note, "refund")
+        raise troupe.StepFailed("no stock")
+
+    shop.declined.add("coupon")
+    shop.start(order=order, payment=payment)
+    assert (shop.end(), shop.done) == (("failed", "no stock", True), ["charge", "refund"])
+    assert shop.end("payment")[0] == "completed"
+
+
+def test_a_run_whose_only_step_was_rejected_is_not_undone_and_can_be_retried(shop: Shop) -> None:
+    shop.declined.add("charge")
+    shop.start(order=shop.pay)
+    assert shop.end() == ("failed", "declined", False)
+    shop.declined.clear()
+    shop.operate("retry-runs")
+    assert (shop.end()[0], shop.done) == ("completed", ["charge"])
+
+
+def test_undoing_begins_only_after_a_shielded_child_has_ended(shop: Shop) -> None:
+    async def parcel(w: troupe.Workflow) -> None:
+        with w.shielded():
+            await shop.ship_later(w)
+
+    async def order(w: troupe.Workflow) -> None:
+        w.child(shop.job, "parcel")
+        await shop.pay(w)
+        await w.sleep(MINUTE / 2)
+        raise troupe.StepFailed("fraud")
+
+    shop.start(order=order, parcel=parcel)
+    assert (shop.end(after=3 * DAY)[0], shop.done) == ("failed", ["charge", "ship", "refund"])
+
+
+@pytest.mark.parametrize("sleep", [MINUTE / 2, DAY], ids=["completed", "running"])
+@pytest.mark.parametrize("mishap", ["rejection", "delete-runs"])
+def test_a_run_is_not_undone_if_a_child_has_left_work(
+        shop: Shop, mishap: str, sleep: timedelta) -> None:
+    async def payment(w: troupe.Workflow) -> None:
+        await shop.pay(w)
+        await w.sleep(sleep)
+
+    async def order(w: troupe.Workflow) -> None:
+        await shop.step(w, "reserve", "release")
+        w.child(shop.job, "payment")
+        await w.sleep(DAY)
+
+    shop.start(order=order, payment=payment)
+    if mishap == "rejection":
+        shop.declined.add("refund")
+    else:
+        shop.operate(mishap, "key=payment")
+    shop.run("order").cancel()
+    phase, error, is_undone = shop.end()
+    assert (phase, is_undone, shop.done) == ("failed", False, ["reserve", "charge", "release"])
+    assert "child job/payment" in error
+
+
+@pytest.mark.parametrize("is_declined, phase", [(False, "stuck"), (True, "completed")])
+def test_a_child_cannot_restart_while_it_has_something_to_undo(
+        shop: Shop, is_declined: bool, phase: str) -> None:
+    async def payment(w: troupe.Workflow) -> None:
+        with contextlib.suppress(troupe.StepFailed):
+            await shop.pay(w)
+        w.restart(2)
+
+    async def payment_again(w: troupe.Workflow) -> None:
+        pass
+
+    async def order(w: troupe.Workflow) -> None:
+        await w.child(shop.job, "payment")
+
+    shop.declined.update(["charge"] * is_declined)
+    shop.start(order=order, payment=payment, payment_again=payment_again)
+    actual, error, _ = shop.end("payment")
+    assert (actual, "cannot restart" in error) == (phase, not is_declined)
+
+
+@pytest.mark.parametrize("is_held, phase", [(False, "completed"), (True, "failed")])
+def test_a_late_cancellation_fails_a_run_only_if_its_child_is_held(
+        shop: Shop, is_held: bool, phase: str) -> None:
+    async def payment(w: troupe.Workflow) -> None:
+        if is_held:
+            await shop.pay(w)
+
+    async def order(w: troupe.Workflow) -> None:
+        await w.child(shop.job, "payment")
+        await w.step("lock", shop.note, "lock").cleanup(shop.note, "unlock")
+
+    shop.down.add("unlock")
+    shop.start(order=order, payment=payment)
+    shop.run("order").cancel()
+    shop.down.clear()
+    assert shop.end(after=DAY)[0] == phase
+
+
 def test_waiting_for_a_deleted_run_ends(shop: Shop) -> None:
     shop.start(order=shop.ship_later)
     statuses = shop.run("order").follow()

@@ -58,6 +58,7 @@ export interface RunRecord {
   strict?: boolean;
   undone?: boolean;
   held?: boolean;
+  left_work?: boolean;
 }
 
 /** The highest feature level whose runs this SDK can replay. */

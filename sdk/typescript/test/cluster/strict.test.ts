@@ -23,6 +23,7 @@ const down = new Set<string>();
 
 function note(text: string): void {
   if (down.has(text)) throw new Error("503");
+  if (text.startsWith("bad ")) throw new Reject("declined");
   done.push(text);
 }
 
@@ -147,6 +148,86 @@ void test("a child that has undone itself gets no undo step under the rule stop"
   await run.cancel();
   assert.deepEqual([await end(), done], [UNDONE, ["charge", "refund"]]);
 });
+
+void test("a child whose undoable step was rejected gets its parent's undo step", async (t) => {
+  const { end } = await start(t, {
+    async order(w) {
+      await w.child(Job, "payment", {}).undoOptions().undo(note, "refund");
+      throw new Reject("no stock");
+    },
+    async payment(w) {
+      await step(w, "bad coupon", "restore").catch(() => "declined");
+      await w.step("charge", note, "charge");
+    },
+  });
+  assert.deepEqual([await end(), done], [["failed", "no stock", true], ["charge", "refund"]]);
+  assert.equal((await end(MINUTE_MS, "payment"))[0], "completed");
+});
+
+void test("a run whose only step was rejected is not undone", async (t) => {
+  const { end } = await start(t, { order: async (w) => await step(w, "bad charge", "refund") });
+  assert.deepEqual(await end(), ["failed", "declined", false]);
+});
+
+void test("undoing begins only after a shielded child has ended", async (t) => {
+  const { end } = await start(t, {
+    async order(w) {
+      void w.child(Job, "parcel", {});
+      await pay(w);
+      await w.sleep(MINUTE_MS / 2);
+      throw new Reject("fraud");
+    },
+    parcel: async (w) => await w.shielded(() => shipLater(w)),
+  });
+  assert.deepEqual([(await end(3 * DAY_MS))[0], done], ["failed", ["charge", "ship", "refund"]]);
+});
+
+for (const [state, sleepMs] of [["completed", 1], ["running", DAY_MS]] as const) {
+  void test(`a run is not undone if the refund of a ${state} child is rejected`, async (t) => {
+    const { run, end } = await start(t, {
+      async order(w) {
+        await step(w, "reserve", "release");
+        void w.child(Job, "payment", {});
+        await w.sleep(DAY_MS);
+      },
+      async payment(w) {
+        await step(w, "charge", "bad refund");
+        await w.sleep(sleepMs);
+      },
+    });
+    await run.cancel();
+    assert.match((await end()).join(), /^failed,.*child Job\/payment.*,false$/s);
+    assert.deepEqual(done, ["reserve", "charge", "release"]);
+  });
+}
+
+void test("a child cannot restart while it has something to undo", async (t) => {
+  const { end } = await start(t, {
+    order: async (w) => await w.child(Job, "payment", {}),
+    async payment(w) {
+      await pay(w);
+      await w.sleep(MINUTE_MS);
+      return w.restart({});
+    },
+  });
+  assert.match((await end(MINUTE_MS, "payment")).join(), /^stuck,.*cannot restart/);
+});
+
+for (const [isHeld, phase] of [[false, "completed"], [true, "failed"]] as const) {
+  void test(`a run whose child is ${isHeld ? "held" : "final"} is ${phase} after a late cancel`,
+    async (t) => {
+      const { run, end } = await start(t, {
+        async order(w) {
+          await w.child(Job, "payment", {});
+          await w.step("lock", note, "lock").cleanup(note, "unlock");
+        },
+        payment: async (w) => isHeld && await pay(w),
+      }, "unlock");
+      await run.cancel();
+      down.clear();
+      assert.equal((await end(DAY_MS))[0], phase);
+    });
+}
 
 void test("a handler starts a run again after its end", async (t) => {
   const { sim, end } = await start(t, { order: pay });

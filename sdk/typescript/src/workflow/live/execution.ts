@@ -202,12 +202,15 @@ export class Execution {
     return { ...repair, can_undo: canUndo && !this.#undoing.hasBegun };
   }
 
-  /** The members of its `end` from level 7, each after a comma. */
+  /** The members of its `end` or `restart` from level 7, each after a comma. */
   get outcomeMembers(): string {
     const { hasLevel7, isStrict } = this.run.journal;
-    if (hasLevel7 && this.#undoing.hasUndone) return ',"undone":true';
-    const hasUndo = isStrict && this.ending?.kind === "completed" && this.#undoing.hasOwnUndoSteps;
-    return hasUndo ? ',"has_undo":true' : "";
+    const kind = this.ending?.kind;
+    if (!hasLevel7 || kind === "stuck") return "";
+    const hasUndo = isStrict && kind !== "failed" && this.#undoing.hasOwnUndoSteps;
+    const members = hasUndo ? ',"has_undo":true' : "";
+    if (kind !== "restart" && this.#undoing.hasLeftWork) return `${members},"left_work":true`;
+    return this.#undoing.hasUndone ? ',"undone":true' : members;
   }
 
   /** Of the next action that the function passes. */
@@ -666,8 +669,10 @@ export class Execution {
    * cancelled run" in docs/specification/workflows.md.
    */
   #isExposed(): boolean {
-    const { stops, isStrict, isUndoRequested } = this.run.journal;
-    return stops && (this.#cancellations > 0 || (isStrict && isUndoRequested) ||
+    const { stops, isStrict, isUndoRequested, undoneFrom } = this.run.journal;
+    // In a replay, a child that was pending at this point may have ended.
+    const isDemanded = isStrict && (isUndoRequested || undoneFrom !== undefined);
+    return stops && (this.#cancellations > 0 || isDemanded ||
       this.#hasLostWork || (this.#undoing.hasUndoSteps && !this.#isInShield));
   }
 

@@ -30,6 +30,8 @@ export interface Outcome extends Arrival, Stored, StepEnd {
   undone?: boolean;
   /** A completed child must be asked to undo itself if this run is undone. */
   held?: boolean;
+  /** A child was not fully undone. */
+  leftWork?: boolean;
 }
 
 /** An arrival that is no step's result. */
@@ -485,9 +487,9 @@ export class Journal {
         const { text } = record;
         value = text === undefined ? stored(record.value, record.unreadable) : { text };
       }
-      const { threw, may_have_run: mayHaveRun, undone, held } = record;
-      entry.outcome =
-        { ...value, state, order: ++this.#arrivals, timeMs, threw, mayHaveRun, undone, held };
+      const { threw, may_have_run: mayHaveRun, undone, held, left_work: leftWork } = record;
+      const order = ++this.#arrivals;
+      entry.outcome = { ...value, state, order, timeMs, threw, mayHaveRun, undone, held, leftWork };
       const isUnknownCall = entry.request.do === "call" && state === "uncertain";
       if (this.isStrict && isUnknownCall) this.#addFaulty(entry, true);
       this.bytes += value.text.length;

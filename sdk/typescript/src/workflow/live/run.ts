@@ -27,7 +27,7 @@ export interface RunHost {
 const REPLAY_MS_PER_TURN = 2000;
 
 function endRecord({ kind, text }: Ending, repair?: Repair, outcome = ""): string {
-  if (kind === "restart") return `{"kind":"restart","input":${text}}`;
+  if (kind === "restart") return `{"kind":"restart","input":${text}${outcome}}`;
   // The node makes the run stuck if its result is too large.
   const members = repair?.can_undo ? ',"can_undo":true' : "";
   const end = kind === "completed" ? `{"kind":"end","phase":"completed","value":${text}${members}}`

@@ -21,6 +21,20 @@ function runsAfterSuccess({ undone, isCleanup }: Undo): boolean {
   return isCleanup || (undone.isWithdrawn && !undone.isRead);
 }
 
+/** Also while the step is pending. */
+function mayNeedUndo({ entry }: LiveStep): boolean {
+  const { state, mayHaveRun = false } = entry?.outcome ?? {};
+  return state === "failed" ? mayHaveRun : state !== "abandoned";
+}
+
+/** Whether an owned child is pending or held, or the cancellation may have failed it. */
+function isAtStake({ entry, execution }: LiveStep): boolean {
+  if (!entry?.outcome || entry.outcome.held) return true;
+  const { isCancelRequested, cancelOrder } = execution.run.journal;
+  return entry.outcome.state !== "completed" && isCancelRequested &&
+    entry.outcome.order > cancelOrder;
+}
+
 /** If no undo step begins, `retry` must also repeat the effects that are stopped for undoing. */
 function withDropped(ending: Ending, undos: readonly Undo[]): Ending {
   if (!ending.repair?.steps.length) return ending;
@@ -52,7 +66,11 @@ export class Undoing {
   #current: LiveStep | undefined;
   /** The held children that it has asked to undo themselves, with the steps that ask. */
   readonly #asked = new Map<LiveStep, LiveStep>();
-  #hasUndoWork = false;
+  /** The owned children that must end first, so that a shielded one cannot ship after a refund. */
+  #unfinished: LiveStep[] = [];
+  /** The children that were not fully undone. */
+  readonly #left = new Set<LiveStep>();
+  #hasUndone = false;
   #isRejected = false;
 
   constructor(execution: Execution) {
@@ -61,16 +79,24 @@ export class Undoing {
 
   /** Whether a failure would take a step that a success would not. */
   get hasUndoSteps(): boolean {
-    return ![...this.#registered].every(runsAfterSuccess);
+    return [...this.#registered]
+      .some((undo) => (undo.plan ? !runsAfterSuccess(undo) : isAtStake(undo.undone)));
   }
 
   get hasOwnUndoSteps(): boolean {
-    return [...this.#registered].some((undo) => undo.plan && !runsAfterSuccess(undo));
+    return [...this.#registered]
+      .some((undo) => undo.plan && !runsAfterSuccess(undo) && mayNeedUndo(undo.undone));
   }
 
-  /** Whether it had undo steps, and none was rejected. */
+  /** Whether it or a child has taken an undo step. */
   get hasUndone(): boolean {
-    return this.#hasUndoWork && !this.#isRejected;
+    return this.#hasUndone;
+  }
+
+  /** Whether an undo step was rejected, or a child was not fully undone. */
+  get hasLeftWork(): boolean {
+    return this.#isRejected || this.#left.size > 0 ||
+      [...this.#registered].some(({ plan, undone }) => !plan && undone.entry?.outcome?.leftWork);
   }
 
   /** For a child of a strict run. */
@@ -88,7 +114,7 @@ export class Undoing {
     this.#isExposed = false;
     this.#due = [...this.#registered];
     this.#ending = withDropped(ending, this.#due);
-    this.#hasUndoWork = this.#due.some(({ plan, isCleanup }) => plan && !isCleanup);
+    this.#unfinished = this.#due.flatMap(({ plan, undone }) => (plan ? [] : undone));
     const { text } = ending.kind === "failed" ? ending : cancelledEnding();
     this.#execution.beginUndoing(this.#due.map(({ undone }) => undone), text);
   }
@@ -109,24 +135,25 @@ export class Undoing {
       if (this.#current) this.#settle(this.#current);
       this.#current = undefined;
       if (this.#ending?.kind === "stuck") return this.#ending;
+      while (this.#unfinished.length > 0) {
+        if (this.#unfinished.at(-1)?.watch) return undefined;
+        this.#unfinished.pop();
+      }
       const next = this.#due.at(-1);
       if (!next && this.#turnsToUndoing()) continue;
-      if (!next) return this.#ending;
+      if (!next) return this.#finalEnding();
       if (next.undone.watch) return undefined;
       if (this.#isFailing && this.#asksChild(next.undone)) continue;
       this.#due.pop();
-      const { state, mayHaveRun, undone = false } = next.undone.entry?.outcome ?? {};
-      const asking = this.#asked.get(next.undone);
-      const isUndone = Boolean(asking?.isRejected || asking?.entry?.outcome?.undone);
-      this.#hasUndoWork ||= this.#isFailing && (undone || isUndone);
-      if (!next.plan) continue;
-      if ((state === "failed" && !mayHaveRun) || state === "abandoned") continue;
+      const isUndone = this.#isFailing && this.#noteReports(next.undone);
+      if (!next.plan || !mayNeedUndo(next.undone)) continue;
       if (!next.isCleanup && (isUndone || this.#execution.skipsUndo(next.undone))) continue;
       if (this.#turnsToUndoing()) continue;
       // The undo action gets this result, so it must be readable.
-      if (state === "completed") this.#execution.decode(next.undone);
+      if (next.undone.entry?.outcome?.state === "completed") this.#execution.decode(next.undone);
       if (this.#execution.ending) return this.#execution.ending;
       this.#registered.delete(next);
+      this.#hasUndone ||= this.#isFailing && !next.isCleanup;
       this.#start(next.plan).undoes = { step: next.undone, index: next.index };
     }
   }
@@ -145,6 +172,21 @@ export class Undoing {
       if (!journal.hasLevel5) continue;
       journal.deliver({ timeMs: this.#execution.nowMs, step: entry.number, isPeek: true }, text);
     }
+  }
+
+  /** Returns whether the step is a held child that had steps to undo. */
+  #noteReports(step: LiveStep): boolean {
+    const asking = this.#asked.get(step);
+    const [result, answer] = [step.entry?.outcome, asking?.entry?.outcome];
+    if (result?.leftWork || (answer?.leftWork && !asking?.isRejected)) this.#left.add(step);
+    this.#hasUndone ||= Boolean(result?.undone || answer?.undone);
+    return Boolean(asking?.isRejected || answer?.undone || answer?.leftWork);
+  }
+
+  #finalEnding(): Ending | undefined {
+    if (!this.#ending || !this.#execution.run.journal.isStrict) return this.#ending;
+    const notes = [...this.#left].map(({ label }) => `; ${label} was not fully undone`);
+    return { ...this.#ending, text: this.#ending.text + notes.join("") };
   }
 
   #turnsToUndoing(): boolean {

@@ -378,16 +378,26 @@ class Function:
                     return end
                 undos, end = remaining, records.failure(CANCELLED)
             self._is_undoing |= bool(undos)
-            end, is_undone = await undo.after_failure(self, undos, end)
-            return end | {"undone": True} if is_undone and self._journal.has_level_7 else end
+            end, outcome = await undo.after_failure(self, undos, end, self._journal.is_strict)
+            return end | outcome if self._journal.has_level_7 else end
 
     def _is_exposed(self) -> bool:
         """Whether a cancellation undoes the function, which has returned or restarted. See "The
         end of a cancelled run" in docs/specification/workflows.md."""
-        has_undo = not all(each.runs_after_success for each in self._undos)
-        is_demanded = self._journal.is_strict and self._journal.is_undo_requested
+        journal = self._journal
+        has_undo = any(not each.runs_after_success if each.start else self._is_at_stake(each.step)
+                       for each in self._undos)
+        # In a replay, a child that was pending at this point may have ended.
+        is_demanded = journal.is_strict and (journal.is_undo_requested
+                                             or "undone_from" in journal.options)
         return self._stops and (self._has_raised_cancelled or self._has_lost_work or is_demanded
                                 or has_undo and not self._is_in_shield)
+
+    def _is_at_stake(self, child: LiveStep[Any]) -> bool:
+        """Whether an owned child is pending or held, or the cancellation may have failed it."""
+        entry = child._entry
+        return not entry.result or child._reports("held") or (
+            child._state != "completed" and 0 < self._journal.cancel_position < entry.position)
 
     def _is_cancelled_by_now(self) -> bool:
         """Recorded cleanup steps must repeat, so the journal says after which one undoing began."""
@@ -471,9 +481,12 @@ class Function:
             elif end.get("phase") == "completed" and self._stops and not self._is_undoing:
                 # The node makes the run stuck if its result is too large.
                 end |= self._journal.from_level_5(can_undo=True)
-            if end.get("phase") == "completed" and self._journal.is_strict:
-                end["has_undo"] = any(each.start and not each.runs_after_success
-                                      for each in self._undos)
+            if self._journal.is_strict and end.get("phase") not in ("stuck", "failed"):
+                if any(each.has_own_work for each in self._undos):
+                    end["has_undo"] = True
+                if end["kind"] == "end" and any(each.step._reports("left_work")
+                                                for each in self._undos):
+                    end["left_work"] = True
         self._loop.is_open = False
 
     def note_error(self, error: Exception, step: LiveStep[Any]) -> None:

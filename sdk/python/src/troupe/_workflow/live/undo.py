@@ -42,6 +42,13 @@ class Undo(NamedTuple):
     def runs_after_success(self) -> bool:
         return self.is_cleanup or self.step._is_unwanted
 
+    @property
+    def has_own_work(self) -> bool:
+        """Whether a failure may take an undo step for it that a success would not."""
+        entry = self.step._entry
+        return (self.start is not None and not self.runs_after_success
+                and (self.step._needs_undo if entry.result else entry.number > 0))
+
 
 def prepare(function: Owner, step: LiveStep[Any], request: UndoRequest) -> Undo:
     """Takes the arguments and the context as they are now."""
@@ -76,11 +83,12 @@ def prepare(function: Owner, step: LiveStep[Any], request: UndoRequest) -> Undo:
     return Undo(step, start, kind == "cleanup")
 
 
-async def after_failure(function: Owner, undos: list[Undo], end: Record) -> tuple[Record, bool]:
-    """Returns the run's end, with the errors of rejected undo steps, and whether it is undone."""
+async def after_failure(function: Owner, undos: list[Undo], end: Record,
+                        is_strict: bool) -> tuple[Record, Record]:
+    """Returns the run's end, whose error says what was not undone, and its members from level 7."""
     if undos:
         function.begin_undoing([each.step for each in undos], end.get("error", CANCELLED))
-    has_begun = is_rejected = False
+    has_begun = has_undone = is_rejected = False
 
     async def take(start: Callable[[], LiveStep[Any]]) -> LiveStep[Any]:
         nonlocal end, has_begun, is_rejected
@@ -97,20 +105,32 @@ async def after_failure(function: Owner, undos: list[Undo], end: Record) -> tupl
             raise error
         return undo
 
+    for each in undos:
+        if each.start is None:  # A shielded child must not ship after the refund.
+            await function.wait([each.step])
     asked: dict[LiveStep[Any], bool] = {}  # Held children, and whether they had steps to undo.
+    left: dict[LiveStep[Any], None] = {}  # The children that have left work.
     for step, start, is_cleanup in reversed(undos):
         await function.wait([step])
+        if step._reports("left_work"):
+            left[step] = None
         if step._reports("held") and step not in asked:
             undo = await take(partial(function.start, records.undo_of_child(step._entry.record),
                                       VOID))
-            asked[step] = undo._is_rejected or undo._reports("undone")
+            if undo._reports("left_work") and not undo._is_rejected:
+                left[step] = None
+            asked[step] = undo._is_rejected or undo._reports("undone") or undo._reports("left_work")
+        has_undone |= asked.get(step) or step._reports("undone")
         if start is None or not step._needs_undo:
             continue
         if is_cleanup or not (asked.get(step) or function.skips_undo(step)):
             await take(start)
-    return end, not is_rejected and any(
-        each.start and not each.is_cleanup or asked.get(each.step) or each.step._reports("undone")
-        for each in undos)
+            has_undone |= not is_cleanup
+    for child in left if is_strict else ():
+        end = records.failure(f"{end.get('error', CANCELLED)}; {child} was not fully undone")
+    if is_rejected or left:
+        return end, {"left_work": True}
+    return end, {"undone": True} if has_undone else {}
 
 
 async def after_success(function: Owner, undos: list[Undo],
