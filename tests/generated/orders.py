@@ -97,7 +97,8 @@ class Generator:
         body = self.payment(depth=2)
         if not any(each["do"] == "child" for each, _ in programs.walk(body)) and self.often(0.4):
             # Only an order that refunds by itself can wait for this parcel first.
-            body.insert(0, self.child(self.shipment(depth=0, is_awaited=False), no_wait=True))
+            parcel = [self.sleep(), *self.shipment(depth=0, is_awaited=False)]
+            body.insert(0, self.child([self.new("shielded", body=parcel)], no_wait=True))
         for _ in range(self.pick([1, 1, 2])):
             body += self.shipment(depth=self.pick([0, 2, 3]), is_awaited=True)
         body += self.extras()
