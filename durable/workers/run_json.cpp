@@ -103,7 +103,8 @@ class record_reader {
         read_end(in, out);
         break;
       case record_kind::restart:
-        in.allow({"kind", "input"});
+        in.allow({"kind", "input", "has_undo"});
+        if (in.flag("has_undo")) out.flags |= record_flag::has_undo;
         out.value = message_in(in, "input", type_, "start");
         break;
       default:
@@ -182,8 +183,8 @@ class record_reader {
   }
 
   void read_end(const json_object& in, run_record& out) {
-    in.allow(
-        {"kind", "phase", "value", "error", "steps", "caught", "can_undo", "undone", "has_undo"});
+    in.allow({"kind", "phase", "value", "error", "steps", "caught", "can_undo", "undone",
+              "has_undo", "left_work"});
     out.how = choice_in(in, "phase", ending_names);
     out.value = out.how == as_how(run_ending::completed)
                     ? value_in(in, "value", result_type_of(active_, type_))
@@ -192,6 +193,7 @@ class record_reader {
     if (in.flag("can_undo")) out.flags |= record_flag::undoes;
     if (in.flag("undone")) out.flags |= record_flag::undone;
     if (in.flag("has_undo")) out.flags |= record_flag::has_undo;
+    if (in.flag("left_work")) out.flags |= record_flag::left_work;
     if (in.find("steps") != nullptr) out.check = steps_in(in);
   }
 
@@ -315,6 +317,7 @@ class record_writer {
     if (record.has(record_flag::may_have_run)) add_.json("may_have_run", "true");
     if (record.has(record_flag::undone)) add_.json("undone", "true");
     if (record.has(record_flag::held)) add_.json("held", "true");
+    if (record.has(record_flag::left_work)) add_.json("left_work", "true");
     if (record.how != as_how(step_state::completed)) return add_.text("error", record.value);
     if (record.has(record_flag::by_worker)) return add_.text("text", record.value);
     if (record.type.empty()) return add_.json("value", "null");

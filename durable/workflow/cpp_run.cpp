@@ -103,9 +103,10 @@ void cpp_run::conclude(const replay& pass, pass_result result) {
   header.awaited = std::move(result.awaited);
   const bool has_returned = result.how == end::completed || result.how == end::restarted;
   if (has_returned && undo_if_work_is_lost()) return;
+  if (result.how == end::restarted && refuses_restart(pass.has_undo_steps())) return;
   if (!result.has_diverged && pass.has_begun_undoing()) note_undoing();
   if (backend_.supports(codec::feature::strict_runs)) {
-    header.mark(run_mark::undone, pass.has_undone());
+    note_undo_outcome(pass.has_undone(), result.how != end::waiting && pass.has_left_work());
     header.mark(run_mark::has_undo,
                 is_strict() && result.how == end::completed && pass.has_undo_steps());
   }
@@ -464,7 +465,8 @@ encoded_outcome cpp_run::end_child(const child_message& ended) {
   const bool is_known = has_step(ended.id);
   if (ended.parent_key == settled_word) return note_child_settled(child, is_known);
   const auto number = find_pending(ended.id);
-  if (number == 0 && is_known) return unchanged();
+  // A termination has ended the step, but the child may be held.
+  if (number == 0 && is_known && !journal_.totals().is_terminated) return unchanged();
   const auto marks = marks_in(ended.parent_key);
   const auto flags = note_child_end(child, marks, number);
   if (number == 0) {
@@ -484,9 +486,11 @@ encoded_outcome cpp_run::end_child(const child_message& ended) {
 }
 
 encoded_outcome cpp_run::undo_for_parent(const child_message& parent, std::uint64_t request_id) {
-  if (has_parent(parent)) return undo_for(request_id, {});
-  // A deleted child has nothing to undo.
-  store_.send_to_run(parent.parent_type, parent.parent_key, child_ended_name, {.id = request_id});
+  if (has_parent(parent) && !journal_.header().is_deleted) return undo_for(request_id, {});
+  store_.send_to_run(parent.parent_type, parent.parent_key, child_ended_name,
+                     {.id = request_id,
+                      .is_failed = true,
+                      .payload = raft::bytes(name().append(deleted_before_undo))});
   return unchanged();
 }
 
@@ -503,12 +507,12 @@ void cpp_run::send_order(const child_link& child, parent_order order) {
 
 void cpp_run::report_to_parent() {
   const auto& parent = journal_.header().parent;
-  const bool is_failed = state_.phase == run_phase::failed;
-  auto payload = is_failed ? state_.error : std::string(journal_.result());
+  const auto why = reported_error();
+  auto payload = why ? *why : std::string(journal_.result());
   store_.send_to_run(parent.type, parent.key, child_ended_name,
                      {.id = parent.id,
                       .parent_key = reported_marks() == 0 ? "" : std::to_string(reported_marks()),
-                      .is_failed = is_failed,
+                      .is_failed = why.has_value(),
                       .payload = raft::bytes(std::move(payload))});
 }
 
@@ -536,9 +540,12 @@ void cpp_run::ask_pending_children() {
 
 encoded_outcome cpp_run::answer_parent(const child_message& parent) {
   if (!has_parent(parent)) {
-    store_.send_to_run(
-        parent.parent_type, parent.parent_key, child_ended_name,
-        {.id = parent.id, .is_failed = true, .payload = raft::bytes(name() + " was deleted")});
+    const bool has_marks = backend_.supports(codec::feature::strict_runs);
+    store_.send_to_run(parent.parent_type, parent.parent_key, child_ended_name,
+                       {.id = parent.id,
+                        .parent_key = has_marks ? std::to_string(run_mark::left_work) : "",
+                        .is_failed = true,
+                        .payload = raft::bytes(name() + " was deleted")});
   } else if (!is_unfinished()) {
     report_to_parent();
   }

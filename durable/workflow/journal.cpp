@@ -18,7 +18,7 @@ constexpr char arguments_row = 'a';
 constexpr auto result_flags = record_flag::threw | record_flag::may_have_run |
                               record_flag::at_most_once | record_flag::unstorable |
                               record_flag::not_begun | record_flag::undone | record_flag::held |
-                              record_flag::at_retry_limit;
+                              record_flag::at_retry_limit | record_flag::left_work;
 
 std::string check_of(std::string_view arguments) {
   return std::to_string(codec::checksum64(arguments));

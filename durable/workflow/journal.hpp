@@ -179,6 +179,8 @@ inline constexpr std::uint32_t lost_work = 128;  ///< it has cancelled a child o
 inline constexpr std::uint32_t must_undo = 256;  ///< the engine has overruled its function's end
 inline constexpr std::uint32_t next_run = 512;   ///< it has left a signal that starts the next run
 inline constexpr std::uint32_t needs_sdk_7 = 1024;
+/// Some of its work, or of a child's, could not be undone. It excludes `undone`.
+inline constexpr std::uint32_t left_work = 2048;
 }  // namespace run_mark
 
 /// The part that changes in place.

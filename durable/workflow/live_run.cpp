@@ -323,8 +323,9 @@ encoded_outcome live_run::report_again(const work_item& request) {
   const bool retries = request.payload == encode_value(run_note{std::string(retry_tag)});
   if (const auto note = decode_value<run_note>(request.payload);
       note && note->number == undo_note_number && backend_.supports(codec::feature::strict_runs)) {
-    responds_later_ = has_parent(request.sender, note->tag);  // a deleted child has nothing to undo
-    return responds_later_ ? undo_for(request.id, request.tag) : unchanged();
+    responds_later_ = has_parent(request.sender, note->tag) && !journal_.header().is_deleted;
+    if (!responds_later_) return reject(name().append(deleted_before_undo));
+    return undo_for(request.id, request.tag);
   }
   auto& parent = journal_.header().parent;
   if (!run_phase::is_final(state_.phase) || !has_parent(request.sender, request.tag)) {
@@ -416,6 +417,11 @@ encoded_outcome live_run::respond(const work_item& response) {
   const auto how = code == error_code::ok                ? step_state::completed
                    : code == error_code::outcome_unknown ? step_state::uncertain
                                                          : step_state::failed;
+  // An earlier SDK cannot decode a status that has this field.
+  if (response.name == "status" && response.payload.find(undone_field) != std::string::npos &&
+      backend_.supports(codec::feature::sdk_levels)) {
+    journal_.header().mark(run_mark::needs_sdk_7);
+  }
   // With the handler, whose result type a worker needs.
   end_step({.kind = record_kind::result,
             .flags = flags | (response.has_thrown() ? record_flag::threw : 0),
@@ -429,7 +435,7 @@ encoded_outcome live_run::respond(const work_item& response) {
 
 void live_run::report_to_parent() {
   const auto& parent = journal_.header().parent;
-  const bool is_failed = state_.phase == run_phase::failed;
+  const auto why = reported_error();
   std::string tag(parent.tag);
   if (reported_marks() != 0 && tag.starts_with(live_prefix)) {
     tag += start_mark::report + std::to_string(reported_marks());
@@ -438,8 +444,8 @@ void live_run::report_to_parent() {
                   .id = parent.id,
                   .actor = {std::string(parent.type), std::string(parent.key)},
                   .name = std::string(live_child_name),
-                  .payload = is_failed ? "" : std::string(journal_.result()),
-                  .failure = is_failed ? error{error_code::refused, state_.error, {}} : error{},
+                  .payload = why ? "" : std::string(journal_.result()),
+                  .failure = why ? error{error_code::refused, *why, {}} : error{},
                   .tag = std::move(tag)});
 }
 

@@ -225,7 +225,7 @@ class live_run final : public run_engine {
   void check_undo_step(const run_record& record);
   void end(const run_record& record, std::uint32_t worker_version);
   void give_up(std::string why, std::uint32_t worker_version);
-  void begin_again(std::string_view input);
+  void begin_again(const run_record& record);
   void check_part(std::string_view what, const schema_type* type, std::string_view value) const;
 
   const actor_address& run_;

@@ -301,7 +301,7 @@ void live_run::append_record(run_record record, std::uint32_t worker_version) {
     case record_kind::end:
       return end(record, worker_version);
     case record_kind::restart:
-      return begin_again(record.value);
+      return begin_again(record);
     default:
       throw broken_rule{"only the engine writes this kind of record"};
   }
@@ -395,6 +395,7 @@ void live_run::start_step(run_record record) {
   if (record.has(record_flag::relative)) record.ms += backend_.now_ms();
   record.ms = std::min(record.ms, static_cast<std::int64_t>(action_ms_max));
   const auto number = record.step;
+  if (stops_everything()) record.flags |= record_flag::undo_step;
   journal_.append(record);
   live_.unanswered.clear();
   live_.resumed_error = 0;
@@ -621,7 +622,7 @@ void live_run::end(const run_record& record, std::uint32_t worker_version) {
   if (state_.phase != run_phase::running) return;
   if (how == run_ending::completed && is_overruled()) return;
   if (backend_.supports(codec::feature::strict_runs)) {
-    journal_.header().mark(run_mark::undone, record.has(record_flag::undone));
+    note_undo_outcome(record.has(record_flag::undone), record.has(record_flag::left_work));
     journal_.header().mark(run_mark::has_undo, is_strict() && record.has(record_flag::has_undo));
   }
   note_named_steps(record);
@@ -664,9 +665,15 @@ void live_run::give_up(std::string why, std::uint32_t worker_version) {
   review_steps();
 }
 
-void live_run::begin_again(std::string_view input) {
+void live_run::begin_again(const run_record& record) {
+  const auto input = record.value;
   require_rule(state_.phase == run_phase::running, "the run has restarted after its end");
   if (is_overruled()) return;
+  if (refuses_restart(record.has(record_flag::has_undo))) {
+    note_named_steps({.flags = record_flag::undoes});  // so that a cancellation undoes it
+    change_.has_progress = true;
+    return review_steps();
+  }
   check_part("the input", &handler_in(backend_.active_schema(), run_.type, "start")->message,
              input);
   const auto pending = journal_.totals().pending.first(SIZE_MAX);

@@ -299,7 +299,8 @@ void replay::start_new_step(const held_step& step) {
   if (is_child && step.is_shielded && journal_.form() == journal_form::single_field) {
     misuse("a shielded child needs a run that has started at feature level 4");
   }
-  store_.start_step(step.request, step.due_ms, step.is_shielded);
+  store_.start_step(step.request, step.due_ms, step.is_shielded,
+                    has_function_ended_ && store_.is_strict());
   const bool is_cancelled = journal_.cancellation().number != 0 && !has_thrown_cancelled_;
   const auto& started = journal_.step(journal_.totals().steps);
   if (is_child && is_cancelled && !step.is_shielded && started.state == step_state::pending) {

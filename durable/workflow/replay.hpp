@@ -61,7 +61,9 @@ class replay {
   [[nodiscard]] const std::string& error_while_undoing() const { return error_while_undoing_; }
   /// Whether it has started an undo step, or waits for the children of a strict run.
   [[nodiscard]] bool has_begun_undoing() const { return has_begun_undoing_; }
-  /// Whether it had undo steps, and has taken all of them without a rejection.
+  /// Whether an undo step was rejected, or a child has reported that it has left work.
+  [[nodiscard]] bool has_left_work() const;
+  /// Whether it or a child has taken an undo step, and none was rejected.
   [[nodiscard]] bool has_undone() const { return has_undone_; }
   /// Whether a failure would take a step of its own that a success would not.
   [[nodiscard]] bool has_undo_steps() const;
@@ -233,6 +235,8 @@ class replay {
   bool has_thrown_cancelled_ = false;
   bool has_begun_undoing_ = false;
   bool has_undone_ = false;
+  bool has_rejected_undo_ = false;
+  bool has_function_ended_ = false;  ///< only undo and cleanup steps can follow
   std::string progress_value_;
   std::string error_while_undoing_;
   std::vector<undo_step> undos_;     ///< and cleanup steps

@@ -22,6 +22,11 @@ bool does_work(const step_request& request) {
   return kind == step_kind::call || kind == step_kind::effect || kind == step_kind::child;
 }
 
+bool needs_undoing(const journal_step& step) {
+  if (step.state == step_state::failed) return step.has(record_flag::may_have_run);
+  return !step.has_never_run();
+}
+
 }  // namespace
 
 pass_result replay::cancelled_pass() {
@@ -114,6 +119,7 @@ pass_result replay::run_final_steps(pass_result ended) {
   using end = pass_result::end;
   if (ended.how == end::waiting) return ended;
   shields_ = 1;
+  has_function_ended_ = true;
   // A destructor's step may not have started, and a sleep or signal counts once it is returned.
   std::erase_if(undos_, [&](const undo_step& undo) {
     return undo.undone > uses_.size() ||
@@ -147,13 +153,29 @@ bool replay::is_exposed() const {
         step.request.kind == step_kind::sleep && step.request.name == deadline_name;
     if (!is_deadline) is_in_shield = use.is_shielded;
   }
-  return !is_in_shield &&
-         !std::ranges::all_of(undos_, [&](const auto& undo) { return runs_after_success(undo); });
+  // Only a child's end before the cancellation counts, so that each pass decides alike.
+  const auto changes_nothing = [&](const undo_step& undo) {
+    const auto& step = journal_.step(undo.undone);
+    return runs_after_success(undo) ||
+           (!undo.is_own && step.state != step_state::pending && !step.has(record_flag::held) &&
+            step.ended.number < journal_.cancellation().number);
+  };
+  return !is_in_shield && !std::ranges::all_of(undos_, changes_nothing);
 }
 
 bool replay::has_undo_steps() const {
-  return std::ranges::any_of(
-      undos_, [&](const auto& undo) { return undo.is_own && !runs_after_success(undo); });
+  return std::ranges::any_of(undos_, [&](const undo_step& undo) {
+    if (!undo.is_own || runs_after_success(undo)) return false;
+    const auto& step = journal_.step(undo.undone);
+    return !step.has(record_flag::undone) && needs_undoing(step);
+  });
+}
+
+bool replay::has_left_work() const {
+  for (step_number number = 1; number <= journal_.totals().steps; ++number) {
+    if (journal_.step(number).has(record_flag::left_work)) return true;
+  }
+  return has_rejected_undo_;
 }
 
 bool replay::runs_after_success(const undo_step& undo) const {
@@ -179,8 +201,7 @@ bool replay::may_have_run(step_number number) {
   const auto& step = journal_.step(number);
   // Even after a wait has returned it, it may be pending again after `resume`.
   if (step.state == step_state::pending) end_pass({.awaited = {number}});
-  if (step.state == step_state::failed) return step.has(record_flag::may_have_run);
-  return !step.has_never_run();
+  return needs_undoing(step);
 }
 
 step_number replay::run_undo_step(const step_request& request) {
@@ -244,6 +265,11 @@ pass_result replay::undo_steps(pass_result ended) {
     if (!undo.is_own && journal_.step(undo.undone).state == step_state::pending) begin_undoing();
     stop_before_undoing(undo.undone);
   }
+  // A child may finish a shielded step, which must not follow any undo step.
+  for (const auto& undo : undos_) {
+    if (!undo.is_own) wait(std::array{undo.undone});
+  }
+  bool has_taken_undo = false;
   step_set asked;
   step_set undone_children;
   for (const auto& undo : undos_ | std::views::reverse) {
@@ -256,17 +282,19 @@ pass_result replay::undo_steps(pass_result ended) {
       const auto failure = take_undo_step(
           {step_kind::child, undo_child_name, step.request.type, step.request.key, arguments});
       const auto& asking = journal_.step(static_cast<step_number>(uses_.size()));
-      if (!failure.empty() || asking.has(record_flag::undone)) undone_children.insert(undo.undone);
+      if (!failure.empty() || asking.has(record_flag::undone | record_flag::left_work)) {
+        undone_children.insert(undo.undone);
+      }
       failures += failure;
     }
     const bool is_undone = undone_children.contains(undo.undone) && !undo.is_cleanup;
     if (undo.is_own && !is_undone && may_have_run(undo.undone)) {
       failures += take_undo_step(undo.request);
+      has_taken_undo = has_taken_undo || !undo.is_cleanup;
     }
   }
-  const auto is_own_undo = [](const undo_step& undo) { return undo.is_own && !undo.is_cleanup; };
-  has_undone_ =
-      failures.empty() && (!undone_children.empty() || std::ranges::any_of(undos_, is_own_undo));
+  has_rejected_undo_ = !failures.empty();
+  has_undone_ = failures.empty() && (has_taken_undo || !undone_children.empty());
   if (failures.empty()) return ended;
   return {.how = pass_result::end::failed, .text = why + failures};
 }

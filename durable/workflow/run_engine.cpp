@@ -364,11 +364,11 @@ std::vector<step_number> run_engine::steps_to_repeat() {
     return {};
   }
   auto steps = steps_to_repair();
-  // Cancelled children cannot continue, so only undo steps, which are shielded, may be repeated.
+  // Cancelled children cannot continue, so only undo and cleanup steps may be repeated.
   const bool has_lost = is_retry && journal_.header().has(run_mark::lost_work);
   std::erase_if(steps, [&](auto number) {
     const auto& step = journal_.step(number);
-    return !step.is_repeatable(is_retry) || (has_lost && !step.has(record_flag::shielded));
+    return !step.is_repeatable(is_retry) || (has_lost && !step.has(record_flag::undo_step));
   });
   if (is_retry && !steps.empty() && backend_.supports(codec::feature::lossless_endings)) {
     step_set all;
@@ -399,18 +399,22 @@ encoded_outcome run_engine::retry() {
                   " was told of its failure");
   }
   auto& header = journal_.header();
+  const auto is_undone = [&](auto step) { return journal_.step(step).has(record_flag::undone); };
+  if (header.has(run_mark::undone) && steps_to_repeat().empty()) {
+    return refuse("it was undone; start another run");
+  }
   if (header.has(run_mark::lost_work) && steps_to_repeat().empty()) {
     return refuse("it has cancelled its children, which cannot continue; start another run");
   }
-  const auto is_undone = [&](auto step) { return journal_.step(step).has(record_flag::undone); };
-  if (header.has(run_mark::undone) && std::ranges::any_of(steps_to_repeat(), is_undone)) {
+  if (header.has(run_mark::undone | run_mark::left_work) &&
+      std::ranges::any_of(steps_to_repeat(), is_undone)) {
     return refuse("its child has undone its steps; start another run");
   }
   const auto dropped = backend_.supports(codec::feature::lossless_endings)
                            ? dropped_steps(SIZE_MAX)
                            : std::vector<step_number>();
   header.ended_ms = 0;
-  header.mark(run_mark::undoing | run_mark::undone, false);
+  header.mark(run_mark::undoing | run_mark::undone | run_mark::left_work, false);
   if (!repeat_failed_steps(dropped)) {
     return refuse("no failed step has ended it, or another step has started since");
   }
@@ -462,6 +466,7 @@ void run_engine::complete(std::string_view result) {
 
 void run_engine::fail(std::string why) {
   set_phase(run_phase::failed, std::move(why));
+  if (journal_.totals().is_terminated && journal_.header().has(run_mark::owned)) note_left_work();
   finish();
   if (backend_.supports(codec::feature::run_endings) && !journal_.totals().is_terminated &&
       (is_strict() || has_pending(step_kind::effect))) {
@@ -518,6 +523,7 @@ bool run_engine::restart(std::string_view input, bool keeps_cancellation) {
     }
   }
   keep_children();
+  if (!journal_.header().has(run_mark::owned)) journal_.header().mark(run_mark::left_work, false);
   begin_journal(journal_.keep(std::string(input)), journal_.reuses_keys());
   for (const auto& record : kept) journal_.append(record);
   review_children();

@@ -65,6 +65,7 @@ std::string child_key_in_use(std::string_view type, std::string_view key);
 bool may_have_started_child(journal& recorded, step_number number);
 inline constexpr std::string_view child_is_gone =
     " cannot be retried: it no longer exists as this step's child, or has refused a retry";
+inline constexpr std::string_view deleted_before_undo = " was deleted before it could be undone";
 
 class run_engine {
  public:
@@ -198,6 +199,13 @@ class run_engine {
   /// For a function that has returned or restarted. If a strict run has lost work, it is undone
   /// instead, and this returns true.
   bool undo_if_work_is_lost();
+  /// If an owned run would lose something that its parent may want undone, it is stuck or undone
+  /// instead, and this returns true.
+  bool refuses_restart(bool has_undo_steps);
+  /// What the function has done about its work, as it ends.
+  void note_undo_outcome(bool has_undone, bool has_left_work);
+  /// Nullopt if the parent gets the run's result.
+  [[nodiscard]] std::optional<std::string> reported_error() const;
   /// The marks that go with a run's outcome to its parent.
   [[nodiscard]] std::uint32_t reported_marks() const;
   /// Takes those of a child, and returns the flags of its result. `number` is its pending step, or
@@ -246,6 +254,7 @@ class run_engine {
   [[nodiscard]] bool has_lost_work();
   [[nodiscard]] bool may_undo_children() const;
   [[nodiscard]] bool has_work_to_undo();
+  void note_left_work();
   void hold_for_owner();
   void end_hold();
   void demand_undo();

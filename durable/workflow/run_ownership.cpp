@@ -82,6 +82,16 @@ void run_engine::demand_undo() {
   replay_to_undo();
 }
 
+void run_engine::note_left_work() {
+  journal_.header().mark(run_mark::left_work);
+  journal_.header().mark(run_mark::undone, false);
+}
+
+void run_engine::note_undo_outcome(bool has_undone, bool has_left_work) {
+  journal_.header().mark(run_mark::undone, has_undone);
+  if (has_left_work || journal_.header().has(run_mark::left_work)) note_left_work();
+}
+
 bool run_engine::may_undo_children() const {
   return is_unfinished() || journal_.header().has(run_mark::held);
 }
@@ -89,6 +99,9 @@ bool run_engine::may_undo_children() const {
 std::uint32_t run_engine::note_child_end(const child_link& child, std::uint32_t marks,
                                          step_number number) {
   const bool is_held = (marks & run_mark::held) != 0;
+  const bool has_left_work = (marks & run_mark::left_work) != 0;
+  // The function may have ended, and then never sees this result.
+  if (has_left_work) note_left_work();
   if ((marks & run_mark::busy) != 0) {
     // A child from before a restart has its row already.
     if (number != 0) {
@@ -99,7 +112,7 @@ std::uint32_t run_engine::note_child_end(const child_link& child, std::uint32_t 
   } else if (is_held) {
     send_order(child, parent_order::release);
   }
-  return (is_held ? record_flag::held : 0) |
+  return (is_held ? record_flag::held : 0) | (has_left_work ? record_flag::left_work : 0) |
          ((marks & run_mark::undone) != 0 ? record_flag::undone : 0);
 }
 
@@ -161,8 +174,34 @@ void run_engine::hold_for_owner() {
   header.mark(run_mark::busy, has_running_work());
 }
 
+bool run_engine::refuses_restart(bool has_undo_steps) {
+  const auto& header = journal_.header();
+  if (!header.has(run_mark::owned)) return false;
+  if (!has_undo_steps && !has_held_children(backend_) && !has_pending(step_kind::child) &&
+      !has_earlier_children(backend_)) {
+    return false;
+  }
+  if (journal_.cancellation().number != 0 && !header.has(run_mark::must_undo)) {
+    demand_undo();
+  } else {
+    become_stuck(
+        "a child cannot restart while it has something to undo, because its parent may still "
+        "need that; detach it");
+  }
+  return true;
+}
+
+std::optional<std::string> run_engine::reported_error() const {
+  if (state_.phase == run_phase::failed) return state_.error;
+  if (journal_.totals().is_terminated && journal_.header().has(run_mark::must_undo)) {
+    return name() + " was terminated before it could be undone";
+  }
+  return std::nullopt;
+}
+
 std::uint32_t run_engine::reported_marks() const {
-  return journal_.header().marks & (run_mark::held | run_mark::busy | run_mark::undone);
+  return journal_.header().marks &
+         (run_mark::held | run_mark::busy | run_mark::undone | run_mark::left_work);
 }
 
 void run_engine::settle_if_idle() {
@@ -188,8 +227,11 @@ encoded_outcome run_engine::obey(parent_order order) {
   }
   const bool is_held = journal_.header().has(run_mark::held);
   if (order == parent_order::terminate) {
-    const bool stops = is_unfinished() || (is_held && has_steps_to_stop());
-    return stops ? terminate(std::string(terminated_with_parent)) : unchanged();
+    if (!is_unfinished() && !is_held) return unchanged();
+    if (is_unfinished() || has_steps_to_stop()) terminate_steps();
+    if (is_unfinished()) fail(std::string(terminated_with_parent));
+    end_hold();  // the parent may never get the report that says so
+    return save();
   }
   if (is_unfinished()) return cancel();
   if (!is_held || !has_work_to_undo()) return unchanged();
@@ -206,6 +248,10 @@ encoded_outcome run_engine::undo_for(std::uint64_t request_id, std::string_view 
   if (has_work_to_undo()) {
     demand_undo();
   } else if (!is_unfinished()) {
+    if (state_.phase == run_phase::completed && journal_.totals().is_terminated) {
+      header.mark(run_mark::must_undo);  // see reported_error()
+      note_left_work();
+    }
     report_to_parent();
     review_children();
   }

@@ -84,7 +84,7 @@ inline constexpr std::uint32_t not_begun = 1U << 19U;
 inline constexpr std::uint32_t undone = 1U << 20U;
 /// Of a child's result: the child must be asked to undo itself if this run is undone.
 inline constexpr std::uint32_t held = 1U << 21U;
-/// Of a worker's `end`: the function has undo steps that have not run.
+/// Of a worker's `end` or `restart`: the function has undo steps that have not run.
 inline constexpr std::uint32_t has_undo = 1U << 22U;
 /// Of `start` in a turn: the cluster has level 7. Of an `undo`: the SDK has. Never stored.
 inline constexpr std::uint32_t level_7 = 1U << 23U;
@@ -92,6 +92,10 @@ inline constexpr std::uint32_t level_7 = 1U << 23U;
 inline constexpr std::uint32_t strict = 1U << 24U;
 /// Of a C++ effect's result: it has reached a limit on retries that its program has set.
 inline constexpr std::uint32_t at_retry_limit = 1U << 25U;
+/// Of a child's result or a worker's `end`: see run_mark::left_work.
+inline constexpr std::uint32_t left_work = 1U << 26U;
+/// Of a strict run's step: it is an undo or cleanup step, which `shielded` alone does not show.
+inline constexpr std::uint32_t undo_step = 1U << 27U;
 }  // namespace record_flag
 
 std::string_view name_of(step_kind kind);

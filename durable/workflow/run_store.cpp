@@ -83,13 +83,15 @@ bool run_store::fails_at_limit(step_number number, const step_request& request,
          total_bytes > limits.bytes_max + spare_bytes;
 }
 
-void run_store::start_step(const step_request& request, std::int64_t due_ms, bool is_shielded) {
+void run_store::start_step(const step_request& request, std::int64_t due_ms, bool is_shielded,
+                           bool is_undo_step) {
   const auto number = journal.totals().steps + 1;
   const bool fails = fails_at_limit(number, request, is_shielded);
   started_bytes_ += started_step_overhead_bytes + request.name.size() + request.type.size() +
                     request.key.size() + request.arguments.size();
   journal.append({.kind = record_kind::step,
-                  .flags = is_shielded ? record_flag::shielded : 0,
+                  .flags = (is_shielded ? record_flag::shielded : 0) |
+                           (is_undo_step ? record_flag::undo_step : 0),
                   .time_ms = backend.now_ms(),
                   .how = as_how(request.kind),
                   .number = fails ? 0 : dispatch(number, request),

@@ -20,7 +20,8 @@ class run_store {
 
   /// Starts a new step, and appends it. At the journal's limit the step may fail instead. Throws
   /// handler_failure if it does not fit at all.
-  void start_step(const step_request& request, std::int64_t due_ms, bool is_shielded);
+  void start_step(const step_request& request, std::int64_t due_ms, bool is_shielded,
+                  bool is_undo_step);
   /// Starts a step again that has not completed. An uncertain effect keeps its key.
   void repeat_step(step_number number, bool keeps_place);
   /// Starts the effect of a step that has got its permit.

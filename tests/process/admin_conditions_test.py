@@ -54,6 +54,8 @@ class AdminConditionsTest(unittest.TestCase):
         for route in documented_changes() - TAKE_ANY_FIELD:
             self.assert_rejected("", route, "?timer=t")
         self.assert_rejected("type", "DELETE /admin/v1/apps/{}", "?type=Counter")
+        for name in ("app", "group", "id", "kind", "name"):
+            self.assert_rejected(name + ": ", "POST /admin/v1/restore", f"?{name}=shop")
         self.assert_rejected("JSON body", "POST /admin/v1/placement/enable", "?replicas=5")
         self.assertEqual(self.node.get_json("/actors/v1")["apps"], ["shop"])
 

@@ -118,7 +118,12 @@ class WorkflowCommandsTest(unittest.TestCase):
     def test_a_key_is_reused_and_a_pause_and_a_missing_actor_are_shown(self):
         self.workflow("start", "r", '{"item":"cup"}')
         self.workflow("terminate", "r")
-        self.workflow("start", "r", '{"item":"mug"}', "--reuse-key")
+        again = ("start", APP, "shipment", "r", '{"item":"mug"}', "--reuse-key")
+        self.assertIn("began a new run", self.cluster.ctl("workflow", *again))
+        self.assertIn("began no new run", self.cluster.ctl("workflow", *again))
+        self.assertIs(self.cluster.ctl_json("workflow", *again)["started"], False)
+        self.workflow("terminate", "r")
+        self.assertIs(self.cluster.ctl_json("workflow", *again)["started"], True)
         self.wait_shown("r", "waiting for: signal approve")
         self.assertIn("mug", self.workflow("show", "r"))
         self.assertNotIn("paused: ", self.workflow("show", "r"))

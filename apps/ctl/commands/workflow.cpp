@@ -297,10 +297,12 @@ std::string confirmation_of(const std::string& command) {
 }
 
 /// Prints the phase afterwards, because a resumed run may be stuck again at once.
-outcome report_phase(session& s, const run_arguments& given, const std::string& confirmation) {
+outcome report_phase(session& s, const run_arguments& given, const std::string& confirmation,
+                     const json& more = json()) {
   const auto run = given.type + '/' + given.key;
-  const auto status = send_to_run(s, given, "status");
-  if (!status) return report(s, json(), printable(run + " has accepted " + given.name));
+  auto status = send_to_run(s, given, "status");
+  if (!status) return report(s, more, printable(run + " has accepted " + given.name));
+  if (more.is_object()) status->update(more);
   const auto why = status->at("error") == "" ? "" : ": " + cell(status->at("error"));
   const auto phase = run + " is " + cell(status->at("phase"));
   return report(s, *status, printable(confirmation + phase) + indented_lines(why));
@@ -311,7 +313,8 @@ outcome command_run(session& s, const run_arguments& given) {
   const auto sent = send_to_actor(s, given);
   if (!sent) return raft::unexpected<failure>(sent.error());
   if (given.name != "start-again") return report_phase(s, given, confirmation_of(given.name));
-  return report_phase(s, given, *sent == true ? "began a new run; " : "began no new run; ");
+  const bool has_begun = sent->is_object() && sent->value("started", false);
+  return report_phase(s, given, has_begun ? "began a new run; " : "began no new run; ", *sent);
 }
 
 std::string operation_target(const run_arguments& given, const std::string& type) {

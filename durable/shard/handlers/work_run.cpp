@@ -7,6 +7,7 @@
 #include "codec/feature.hpp"
 #include "durable/effects/failure_facts.hpp"
 #include "durable/encoding/start_signal.hpp"
+#include "durable/encoding/value_codec.hpp"
 #include "durable/shard/handlers/admission.hpp"
 #include "durable/shard/handlers/live_runs.hpp"
 #include "durable/shard/queues/backlogs.hpp"
@@ -42,10 +43,19 @@ std::optional<work_item> current_timer(const state_view& view, const timer_ref& 
   return timer && timer->id == wanted.id ? timer : std::nullopt;
 }
 
+/// Without it, a held child would stay forever.
+bool concerns_hold(const work_item& item) {
+  if (item.name != cancel_child_name) {
+    return item.name == live_release_name || item.name == live_settled_name;
+  }
+  const auto order = decode_value<child_message>(item.payload);
+  return order && order->parent_key == release_word;
+}
+
 /// For an item of a run. Permits, and the results of C++ children, arrive as messages.
 bool continues_step(const work_item& item) {
   return item.kind == work_kind::response || is_place_of_timer(item) ||
-         item.name == child_ended_name || item.name == live_permit_name;
+         item.name == child_ended_name || item.name == live_permit_name || concerns_hold(item);
 }
 
 work_item response_to_request(const work_item& request, const std::string& name,

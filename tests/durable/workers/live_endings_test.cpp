@@ -13,6 +13,29 @@ std::string stop_rule_record() {
   return json{{"kind", "options"}, {"text", R"({"cancellation":"stop"})"}}.dump();
 }
 
+/// The first records of a strict run with the child "b".
+std::string strict_parent() {
+  const json options{{"kind", "options"}, {"text", R"({"cancellation":"strict"})"}};
+  return options.dump() + ',' + step_record(1, "child", R"(,"type":"Flow","key":"b")");
+}
+
+void start_owner(live_shard& s) {
+  s.start("a", strict_parent());
+  s.advance(1);
+}
+
+json last_news(live_shard& s, const std::string& key) {
+  s.advance(1);
+  return s.turn(key).at("run").at("records").back();
+}
+
+void operate(live_shard& s, actor_action action, const std::string& key) {
+  REQUIRE(s.apply(control_command{action, {"Flow", key}}).success);
+  s.advance(1);
+}
+
+constexpr auto end_with_undo = R"({"kind":"end","phase":"completed","value":"x","has_undo":true})";
+
 }  // namespace
 
 TEST_CASE("a cancellation under the rule stop overtakes a completion that has not seen it") {
@@ -64,6 +87,69 @@ TEST_CASE("terminating a completed run ends its effects, of which only a begun o
   CHECK(steps.at(1).at("state") == "abandoned");
   CHECK(s.status_of("a").at("phase") == "completed");
   CHECK(s.turn("a").is_null());
+}
+
+TEST_CASE("a parent learns that its child has left work, or was terminated") {
+  const std::string fate = GENERATE("undone", "left_work", "terminated");
+  live_shard s;
+  start_owner(s);
+  if (fate == "terminated") {
+    operate(s, actor_action::terminate_run, "b");
+  } else {
+    s.append("b", R"({"kind":"end","phase":"failed","error":"x",")" + fate + R"(":true})");
+  }
+  CHECK(last_news(s, "a").value("left_work", false) == (fate != "undone"));
+}
+
+TEST_CASE("the step that undoes a worker's deleted child is rejected") {
+  live_shard s;
+  start_owner(s);
+  s.append("b", end_with_undo);
+  operate(s, actor_action::erase, "b");
+  s.append("a", deliver_record(1) + R"(,{"kind":"step","step":2,"do":"child","child":1,
+                                         "name":"troupe_run_undo","type":"Flow","key":"b"})");
+  const auto result = last_news(s, "a");
+  CHECK(result.at("state") == "failed");
+  CHECK(result.at("error") == "run Flow/b was deleted before it could be undone");
+}
+
+TEST_CASE("a purge keeps the release of a worker's held child") {
+  live_shard s;
+  start_owner(s);
+  s.append("b", end_with_undo);
+  operate(s, actor_action::pause, "b");
+  s.append("a", deliver_record(1) + ',' + end_record("completed"));
+  s.advance(1);
+  operate(s, actor_action::purge, "b");
+  operate(s, actor_action::resume, "b");
+  auto again = flow_call(*s.app, "b", "start");
+  again.name = start_again_name;
+  again.idempotency_key = "k";
+  s.apply(again);
+  CHECK(s.status_of("b").at("phase") == "running");
+}
+
+TEST_CASE("a worker's child cannot restart while it has something to undo") {
+  const bool has_undo = GENERATE(true, false);
+  live_shard s;
+  start_owner(s);
+  s.append("b", json{{"kind", "restart"}, {"has_undo", has_undo}}.dump());
+  CHECK(s.status_of("b").at("phase") == (has_undo ? "stuck" : "running"));
+  s.send("b", "cancel");
+  CHECK(s.status_of("b").at("phase") == "running");
+}
+
+TEST_CASE("after a worker's run has lost work, retry repeats only a step after the undo record") {
+  const bool is_undo_step = GENERATE(true, false);
+  live_shard s;
+  const std::string undo = R"({"kind":"undo","error":"x","steps":[],"level":7},)";
+  const auto records = strict_parent() + ',' + (is_undo_step ? undo : "") +
+                       step_record(2, "effect", R"(,"shielded":true)") + ',' + attempt_record(2) +
+                       ',' + result_record(2, "failed") + ',' + deliver_record(2) +
+                       R"(,{"kind":"end","phase":"failed","error":"x","steps":[2]})";
+  s.start("a", records);
+  REQUIRE(s.status_of("a").at("phase") == "failed");
+  CHECK(s.apply(control_command{actor_action::retry_run, {"Flow", "a"}}).success == is_undo_step);
 }
 
 TEST_CASE("start-again needs level 6 and an idempotency key, and leaves no timer of the old run") {

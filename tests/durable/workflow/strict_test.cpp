@@ -106,6 +106,175 @@ TEST_CASE("a completed child is kept until its owner ends, and is undone in reve
   CHECK(c.status("payment").phase.empty());
 }
 
+TEST_CASE("a run is not undone if a descendant has left work") {
+  using action = durable::actor_action;
+  const std::string fate = GENERATE("declined", "terminated", "deleted");
+  const std::string first = GENERATE("pay", "await", "leave");
+  CAPTURE(fate, first);
+  const auto body = [fate, first](workflow& w, const job& input) -> std::string {
+    if (input.text == "pay") {
+      w.effect(echo{"charge"}).undo(echo{fate}).get();
+      w.signal<go>().get();
+    } else if (input.text.empty()) {
+      w.effect(echo{"reserve"}).undo(echo{"release"}).get();
+      static_cast<void>(w.child<scripted>(first, job{first}));
+      w.signal<go>().get();
+    } else if (const auto paid = w.child<scripted>("pay", job{"pay"}); input.text == "await") {
+      paid.get();
+    }
+    return "done";
+  };
+  scripted_cluster c(body, ruled_app(), at_level(7));
+  c.send(job{});
+  c.sim.run_for(1min);
+  if (fate != "declined") {
+    REQUIRE(c.control(fate == "deleted" ? action::erase : action::terminate_run, "pay").empty());
+  }
+  c.sim.run_for(1min);
+  c.send(workflow::cancel{});
+  CHECK_THAT(c.end(), Contains("failed"));
+  CHECK_THAT(c.echoes(), Contains("release"));
+  CHECK_FALSE(c.status().undone);
+}
+
+TEST_CASE("undoing a held child fails if it was deleted or terminated") {
+  using action = durable::actor_action;
+  const bool is_deleted = GENERATE(true, false);
+  const std::string first = GENERATE("pay", "order");
+  const auto body = [first](workflow& w, const job& input) -> std::string {
+    if (input.text == "parcel") return ship_in_two_days(w);
+    if (input.text == "order") return w.child<scripted>("pay", job{"pay"}).get();
+    if (input.text == "pay") {
+      static_cast<void>(w.child<scripted>("parcel", job{"parcel"}));
+      return take_payment(w);
+    }
+    w.child<scripted>(first, job{first}).get();
+    return ship_in_two_days(w);
+  };
+  scripted_cluster c(body, ruled_app(), at_level(7));
+  c.send(job{});
+  c.sim.run_for(1min);
+  REQUIRE(c.control(is_deleted ? action::erase : action::terminate_run, "pay").empty());
+  c.sim.run_for(1min);
+  c.send(workflow::cancel{});
+  CHECK_THAT(c.end(), Contains(is_deleted ? "pay was deleted before it could be undone"
+                                          : "pay was terminated before it could be undone"));
+  CHECK_FALSE(c.status().undone);
+}
+
+TEST_CASE("a hold ends although the report is unread, or the release is purged") {
+  using action = durable::actor_action;
+  const bool is_purged = GENERATE(true, false);
+  const auto body = [](workflow& w, const job& input) -> std::string {
+    if (input.text.empty()) {
+      w.child<scripted>("pay", job{"pay"}).get();
+      w.signal<go>().get();
+      return "done";
+    }
+    w.sleep(1h).get();
+    return take_payment(w);
+  };
+  scripted_cluster c(body, ruled_app(), at_level(7));
+  c.send(job{});
+  c.sim.run_for(1min);
+  if (!is_purged) REQUIRE(c.control(action::pause).empty());
+  c.sim.run_for(2h);
+  REQUIRE(c.end("pay") == "completed: charge");
+  if (is_purged) {
+    REQUIRE(c.control(action::pause, "pay").empty());
+    c.send(go{});
+    c.sim.run_for(1min);
+    REQUIRE(c.control(action::purge, "pay").empty());
+    REQUIRE(c.control(action::resume, "pay").empty());
+  } else {
+    REQUIRE(c.control(action::terminate_run).empty());
+  }
+  c.sim.run_for(25h);
+  CHECK(c.status("pay").phase.empty());
+}
+
+TEST_CASE("the undo step of a rejected step neither holds a child nor makes a run undone") {
+  const auto body = [](workflow& w, const job& input) -> std::string {
+    try {
+      w.effect(echo{"declined"}).undo(echo{"refund"}).get();
+    } catch (const step_failed&) {
+      if (!input.text.empty()) return "unpaid";
+    }
+    w.child<scripted>("pay", job{"pay"}).get();
+    return ship_in_two_days(w);
+  };
+  scripted_cluster c(body, ruled_app(), at_level(7));
+  c.send(job{});
+  REQUIRE(c.end("pay") == "completed: unpaid");
+  c.sim.run_for(25h);
+  CHECK(c.status("pay").phase.empty());
+  c.send(workflow::cancel{});
+  CHECK(c.end() == strictly_undone);
+  CHECK_FALSE(c.status().undone);
+}
+
+TEST_CASE("no undo step begins before all cancelled children have ended") {
+  const auto body = [](workflow& w, const job& input) -> std::string {
+    if (!input.text.empty()) return w.shielded([&] { return ship_in_two_days(w); });
+    static_cast<void>(w.child<scripted>("parcel", job{"parcel"}));
+    take_payment(w);
+    throw step_failed("returned");
+  };
+  scripted_cluster c(body, ruled_app(), at_level(7));
+  c.send(job{});
+  c.sim.run_for(49h);
+  CHECK(c.echoes() == "charge ship refund ");
+  CHECK_THAT(c.control(durable::actor_action::retry_run), Contains("it was undone"));
+}
+
+TEST_CASE("a child cannot restart while it has something to undo") {
+  const bool has_undo = GENERATE(true, false);
+  const auto body = [has_undo](workflow& w, const job& input) -> std::string {
+    if (input.text.empty()) return w.child<scripted>("pay", job{"pay"}).get();
+    if (input.text == "again") return "restarted";
+    if (has_undo) take_payment(w);
+    w.restart(job{"again"});
+  };
+  scripted_cluster c(body, ruled_app(), at_level(7));
+  c.send(job{});
+  CHECK_THAT(c.end("pay"), Contains(has_undo ? "stuck: a child cannot restart" : "restarted"));
+  if (!has_undo) return;
+  c.send(workflow::cancel{});
+  CHECK(c.end() == strictly_undone);
+  CHECK(c.echoes() == "charge refund ");
+}
+
+TEST_CASE("a late cancellation fails a run only if its completed child has something to undo") {
+  const bool has_undo = GENERATE(true, false);
+  const auto body = [has_undo](workflow& w, const job& input) -> std::string {
+    if (!input.text.empty()) return has_undo ? take_payment(w) : "free";
+    w.child<scripted>("pay", job{"pay"}).get();
+    return w.effect(echo{"lock"}).cleanup(echo{"unlock"}).get();
+  };
+  scripted_cluster c(body, ruled_app(), at_level(7));
+  c.down = {"unlock"};
+  c.send(job{});
+  c.sim.run_for(1min);
+  c.send(workflow::cancel{});
+  c.down.clear();
+  c.sim.run_for(1h);
+  CHECK(c.end() == (has_undo ? strictly_undone : "completed: lock"));
+}
+
+TEST_CASE("after a run has lost work, retry repeats an undo step, but no other shielded step") {
+  const bool is_undo_step = GENERATE(true, false);
+  const auto body = [is_undo_step](workflow& w, const job& input) -> std::string {
+    if (!input.text.empty()) return ship_in_two_days(w);
+    static_cast<void>(w.child<scripted>("parcel", job{"parcel"}));
+    if (!is_undo_step) return w.shielded([&] { return w.effect(echo{"declined"}).get(); });
+    w.effect(echo{"charge"}).undo(echo{"declined"}).get();
+    throw step_failed("returned");
+  };
+  scripted_cluster c(body, ruled_app(), at_level(7));
+  REQUIRE_THAT(c.start_and_end(), Contains("no funds"));
+  CHECK(c.control(durable::actor_action::retry_run).empty() == is_undo_step);
+}
+
 TEST_CASE("an unknown outcome undoes a strict run only at a retry limit of its program") {
   const bool has_limit = GENERATE(true, false);
   const auto body = [](workflow& w, const job&) {
