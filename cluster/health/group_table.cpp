@@ -89,8 +89,8 @@ std::vector<group_row> group_table(const cluster_picture& cluster) {
     if (name == codec::directory_group_name) continue;
     auto row = row_of(cluster, name);
     // The directory decides which groups a kind has. Its nodes follow it a moment later.
-    if (!row.is_of_kind || cluster.placement().groups.contains(name))
-      rows.push_back(std::move(row));
+    if (row.is_of_kind && !cluster.placement().groups.contains(name)) continue;
+    rows.push_back(std::move(row));
   }
   std::ranges::sort(rows, {}, [](const group_row& row) {
     const bool is_shard = !row.app.empty() && !row.is_of_kind;

@@ -243,8 +243,9 @@ std::vector<step_number> cpp_run::dropped_steps(std::size_t count_max) {
     if (step.request.kind != step_kind::effect || !step.is_repeatable(false)) continue;
     const bool was_retrying = is_strict() && step.ended.time_ms >= header.ended_ms &&
                               !step.has(record_flag::at_most_once | record_flag::at_retry_limit);
-    if ((step.has_never_run() || was_retrying) && numbers.size() < count_max)
+    if ((step.has_never_run() || was_retrying) && numbers.size() < count_max) {
       numbers.push_back(number);
+    }
   }
   return numbers;
 }

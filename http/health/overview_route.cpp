@@ -38,8 +38,9 @@ struct overview_query {
 
 or_refusal<overview_query> read_overview_query(const request& asked) {
   parameters given;
-  if (!given.add_form(asked.query))
+  if (!given.add_form(asked.query)) {
     return malformed_part("query: has a malformed percent-encoding");
+  }
   const auto text = [&](const char* name) { return std::string(given.find(name).value_or("")); };
   const auto offset = parse_number(given.find("offset").value_or("0"), 0, UINT32_MAX);
   if (!offset) return malformed_part("offset: is not a number, such as 0 or 50");
