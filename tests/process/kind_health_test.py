@@ -3,6 +3,7 @@
 With TROUPE_SIGN_UP_SECONDS, the tests of a healthy cluster run for that long."""
 
 import concurrent.futures
+import itertools
 import json
 import os
 import pathlib
@@ -70,8 +71,9 @@ class HealthyClusterTest(KindsCase):
                 concurrent.futures.ThreadPoolExecutor(1) as pool:
             surveys, rounds = pool.submit(ask_nodes), 0
             while time.monotonic() < end and not surveys.done():
-                self.ctl(cluster, "doctor")
-                self.ctl(cluster, "status", "--check")
+                for command in (["doctor"], ["status", "--check"]):
+                    done = ctl(cluster.endpoints(), *command)
+                    self.assertEqual(done.returncode, 0, done.stdout.decode())
                 rounds += 1
             self.assertGreater(min(surveys.result(), rounds), 0)
             tenants.check(self, bool)
@@ -85,6 +87,18 @@ class HealthyClusterTest(KindsCase):
 
     def test_sign_ups_and_removals_are_no_fault_without_placement(self):
         self.check_during_sign_ups(self.start())
+
+    def test_a_transfer_of_a_group_on_every_node_fails_no_check(self):
+        cluster = self.start()
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            checks = pool.submit(
+                lambda: [self.ctl(cluster, "status", "--check") for _ in range(40)])
+            for target in itertools.cycle("123"):
+                if checks.done():
+                    break
+                request(cluster.nodes[0], "POST", GROUPS + "kv/transfer", f'{{"to":{target}}}')
+                time.sleep(0.03)
+            checks.result()
 
     def test_sign_ups_and_removals_are_no_fault_with_placement(self):
         self.check_during_sign_ups(self.start(5, placed=True))

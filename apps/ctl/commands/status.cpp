@@ -3,6 +3,7 @@
 #include <iostream>
 #include <map>
 #include <set>
+#include <thread>
 
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/commands/groups.hpp"
@@ -13,6 +14,7 @@
 #include "apps/ctl/table.hpp"
 #include "codec/bounded_json.hpp"
 #include "codec/short_listing.hpp"
+#include "codec/status_texts.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -42,8 +44,24 @@ bool is_ready(const json& entry) {
   return health.is_object() && health.value("status", "") == "ready";
 }
 
+/// A healthy cluster transfers leaders by itself, and each transfer makes a node unready for a
+/// moment. So a check gives an election a second to end.
+json readiness_at(const session& s, const std::string& endpoint, bool is_check) {
+  constexpr std::chrono::milliseconds look_interval{50};
+  const auto deadline = cluster_client::clock::now() + std::chrono::seconds(is_check ? 1 : 0);
+  const auto is_election = [](const json& why) {
+    return cell(why).ends_with(codec::no_leader_mark);
+  };
+  for (;; std::this_thread::sleep_for(look_interval)) {
+    auto ready = ask_for_json(s, endpoint, "/health/ready");
+    if (!ready.contains("reasons") || cluster_client::clock::now() >= deadline) return ready;
+    const auto& reasons = ready.at("reasons");
+    if (!std::all_of(reasons.begin(), reasons.end(), is_election)) return ready;
+  }
+}
+
 /// If the endpoint is unreachable or rejects the request, "error" replaces "node".
-json endpoint_status(const session& s, const std::string& endpoint) {
+json endpoint_status(const session& s, const std::string& endpoint, bool is_check) {
   json entry{{"endpoint", endpoint}, {"reachable", false}};
   const http_request request{"GET", "/admin/v1/node", {}, {}};
   const auto answer = s.client.ask(endpoint, request);
@@ -52,7 +70,7 @@ json endpoint_status(const session& s, const std::string& endpoint) {
     return entry;
   }
   entry["reachable"] = true;
-  entry["health"] = ask_for_json(s, endpoint, "/health/ready");
+  entry["health"] = readiness_at(s, endpoint, is_check);
   const auto node = read_json<json>(answer->body).value;
   if (node.is_object() && node.contains("id")) {
     entry["node"] = node;
@@ -192,7 +210,9 @@ void print_status(const json& nodes, const json& groups, const json& problems,
 
 outcome show_status(session& s, const status_arguments& arguments) {
   auto nodes = json::array();
-  for (const auto& endpoint : s.client.endpoints()) nodes.push_back(endpoint_status(s, endpoint));
+  for (const auto& endpoint : s.client.endpoints()) {
+    nodes.push_back(endpoint_status(s, endpoint, arguments.check));
+  }
   const auto has = [&nodes](const char* what) {
     return std::any_of(nodes.begin(), nodes.end(), [what](const auto& entry) {
       return entry.contains(what) && entry.at(what) != false;

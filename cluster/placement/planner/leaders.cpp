@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "cluster/placement/planner/stages.hpp"
 
@@ -87,7 +88,14 @@ void move_leaders_off_draining_nodes(load_table& table, plan& out) {
 
 void balance_leaders(load_table& table, plan& out, bool compares_counts) {
   leader_counts leaders(table, out);
-  for (const auto& group : table.groups()) {
+  // Every node's readiness depends on the groups that are on every node, so those go last.
+  // Otherwise each few sign-ups would make the directory change its leader.
+  std::vector<const group_load*> in_turn;
+  in_turn.reserve(table.groups().size());
+  for (const auto& group : table.groups()) in_turn.push_back(&group);
+  std::ranges::stable_partition(in_turn, [](auto* each) { return each->record->is_shard(); });
+  for (const auto* next : in_turn) {
+    const auto& group = *next;
     if (group.report == nullptr || group.is_planned || !group.record->is_converged) continue;
     const node_id from = group.report->leader;
     if (table.node(from).is_draining) continue;

@@ -207,6 +207,15 @@ TEST_CASE("leaders are balanced by count, and only to voters that are up to date
   CHECK(f.planned().transfers.size() == 50);
 }
 
+TEST_CASE("the directory keeps its leader if placed groups can restore the balance") {
+  fixture f("aaa");
+  f.add_directory_group(ids({1, 2, 3}));
+  f.add_shards(ids({1, 2, 3}), 5);
+  const auto transfers = f.planned().transfers;
+  CHECK(transfers.size() == 4);
+  for (const auto& transfer : transfers) CHECK(transfer.group != directory_group);
+}
+
 TEST_CASE("a draining node gives up its leaders even if its replicas cannot move") {
   fixture f("aaa");
   f.add_shards(ids({1, 2, 3}), 4);
