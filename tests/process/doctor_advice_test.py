@@ -76,7 +76,7 @@ class DoctorAdviceTest(unittest.TestCase):
 
     def run_command(self, remedy, which=0):
         """Runs one of the troupectl commands in a remedy, as written, apart from the checks."""
-        commands = [each for each in re.findall(r"troupectl ([^;]+)", remedy)
+        commands = [each for each in re.findall(r"troupectl ([^;,]+)", remedy)
                     if not re.match("status|group (show|list)", each)]
         self.ctl(*commands[which].split(), stdin=b"yes\n")
 
