@@ -479,6 +479,7 @@ TEST_CASE("a node that runs without its data is not merely to be started") {
     seen.nodes[0].rejections = {{two, "h:2", false, "lost_data", "other data"}};
     auto leaderless = seen;
     for (auto& node : leaderless.nodes) lose_leader(node, "shop:0");
+    leaderless.nodes[1].replicas.at("shop:0").last = {};  // or the other two could elect a leader
     CHECK_THAT(lines_of(leaderless), Contains("shop:0; start node 2 with the previous data"));
   }
   CHECK_THAT(lines_of(seen), Contains("missing replica: shop:0; to see what the repair waits"));
