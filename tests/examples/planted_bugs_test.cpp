@@ -76,6 +76,8 @@ struct booking : ::booking {
 namespace abandoned_effect {
 struct booking : ::booking {
   TROUPE_FIELDS(booking)
+  // The rule strict would end the effect's retries, and report it as a dead letter instead.
+  static constexpr auto cancellation = troupe::cancellation_rule::stop;
   static std::string run(troupe::workflow& w, const trip& t) {
     for (const char* what : {"flight", "hotel"}) {
       const auto reserved = w.effect(reserve{what, w.key()});

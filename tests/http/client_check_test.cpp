@@ -36,7 +36,8 @@ TEST_CASE_METHOD(secured_server, "only administrators and users of actors may co
   CHECK(told("", token_of("ann")) == "authorization failed!");
   CHECK(told("bob", "secret") == "welcome bob");
   CHECK(told("", "rubbish") == "token invalid!");
-  CHECK(told("nacos", "").rfind("clients must authenticate", 0) == 0);
+  CHECK(told("nacos", "") == "the user name or the password is wrong");
+  CHECK(told("", "").rfind("clients must authenticate", 0) == 0);
   who->stop();
 }
 

@@ -53,10 +53,11 @@ std::string repeated(const std::string& text, std::size_t times) {
   return all;
 }
 
-std::vector<std::string> nested(std::size_t levels) {
+std::vector<std::string> nested(const std::string& member, std::size_t levels) {
   const auto lists = std::string(levels, '[') + std::string(levels, ']');
-  return {lists, std::string(levels, '['), R"({"type":)" + lists + "}",
-          repeated(R"({"type":)", levels) + "1" + std::string(levels, '}')};
+  const auto opening = "{\"" + member + "\":";
+  return {lists, std::string(levels, '['), opening + lists + "}",
+          repeated(opening, levels) + "1" + std::string(levels, '}')};
 }
 
 http_reply send(http_client& c, const field& f, const std::string& text) {
@@ -74,7 +75,8 @@ TEST_CASE("deeply nested JSON is rejected in every structured field, which is na
   running_server s;
   auto c = s.connect();
   for (const auto& f : structured_fields()) {
-    for (const auto& text : nested(50'000)) {
+    // Under /admin, "type" is rejected by its name, as a selector that these routes do not read.
+    for (const auto& text : nested(f.path.starts_with("/admin") ? "note" : "type", 50'000)) {
       INFO(f.method << ' ' << f.path << ' ' << f.parameter << ' ' << text.substr(0, 20));
       const auto r = send(c, f, text);
       CHECK(r.status == 400);
