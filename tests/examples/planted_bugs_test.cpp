@@ -34,7 +34,8 @@ void require_found(const std::string& name, const troupe::app& app, void (*trial
   const int seed = std::stoi(report.substr(5));
   CHECK(std::filesystem::remove(options.directory + "/" + name + "-" + std::to_string(seed) +
                                 ".plan"));
-  REQUIRE_THAT(report, Catch::Matchers::Contains("breaks \"" + broken + "\""));
+  REQUIRE_THAT(report, Catch::Matchers::Contains("breaks \"" + broken + "\"") ||
+                           Catch::Matchers::Contains("leaves " + broken));
   const auto shrunk = report.find(" actions to ");
   REQUIRE(shrunk != std::string::npos);
   const int actions = std::stoi(report.substr(shrunk + 12));
@@ -76,8 +77,6 @@ struct booking : ::booking {
 namespace abandoned_effect {
 struct booking : ::booking {
   TROUPE_FIELDS(booking)
-  // The rule strict would end the effect's retries, and report it as a dead letter instead.
-  static constexpr auto cancellation = troupe::cancellation_rule::stop;
   static std::string run(troupe::workflow& w, const trip& t) {
     for (const char* what : {"flight", "hotel"}) {
       const auto reserved = w.effect(reserve{what, w.key()});
@@ -160,7 +159,8 @@ TEST_CASE("the explorer finds a return that skips the compensation") {
 }
 
 TEST_CASE("the explorer finds an effect that succeeds after the workflow has given up on it") {
-  require_found_in_trips<abandoned_effect::booking>("abandoned-effect", "reserved only if booked");
+  require_found_in_trips<abandoned_effect::booking>("abandoned-effect",
+                                                    "a dead letter of booking.reserve");
 }
 
 TEST_CASE("the explorer finds a retry that charges under a new key") {

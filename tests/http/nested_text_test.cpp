@@ -53,7 +53,7 @@ std::string repeated(const std::string& text, std::size_t times) {
   return all;
 }
 
-std::vector<std::string> nested(const std::string& member, std::size_t levels) {
+std::vector<std::string> nested(std::size_t levels, const std::string& member = "type") {
   const auto lists = std::string(levels, '[') + std::string(levels, ']');
   const auto opening = "{\"" + member + "\":";
   return {lists, std::string(levels, '['), opening + lists + "}",
@@ -76,7 +76,7 @@ TEST_CASE("deeply nested JSON is rejected in every structured field, which is na
   auto c = s.connect();
   for (const auto& f : structured_fields()) {
     // Under /admin, "type" is rejected by its name, as a selector that these routes do not read.
-    for (const auto& text : nested(f.path.starts_with("/admin") ? "note" : "type", 50'000)) {
+    for (const auto& text : nested(50'000, f.path.starts_with("/admin") ? "note" : "type")) {
       INFO(f.method << ' ' << f.path << ' ' << f.parameter << ' ' << text.substr(0, 20));
       const auto r = send(c, f, text);
       CHECK(r.status == 400);

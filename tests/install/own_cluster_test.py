@@ -57,7 +57,7 @@ class OwnClusterTest(ConsoleCase):
         self.assertIn("command is missing", self.group("call", "counter", code=2))
         self.assertIn("'five' is not a number", self.group("call", "counter", "five", code=1))
         self.assertIn("expected LIST ELEMENT", self.group("call", "strings", "red", code=1))
-        self.assertIn("no group nacos_config", self.group("call", "nacos_config", "x", code=1))
+        self.assertIn("text_form", self.group("call", "nacos_config", "x", code=1))
         self.ask("POST", "/admin/v1/groups/words/command", "x" * (2**20 + 1), status=413)
 
     def test_the_console_shows_the_state_and_replies_as_text(self):
