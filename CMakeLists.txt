@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(troupe VERSION 0.5.0 LANGUAGES CXX)
+project(troupe VERSION 0.6.0 LANGUAGES CXX)
 if(POLICY CMP0167)
   cmake_policy(SET CMP0167 NEW)  # use Boost's own CMake package
 endif()

@@ -83,7 +83,7 @@ spec:
           labelSelector: {matchLabels: {app: troupe}}
       containers:
         - name: troupe
-          image: registry.example.com/troupe:0.5.0
+          image: registry.example.com/troupe:0.6.0
           command:
             - sh
             - -c
