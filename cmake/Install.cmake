@@ -8,8 +8,6 @@ set(troupe_libraries raft codec persistence actors groups cluster node durable b
 set(troupe_package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/troupe)
 foreach(folder IN LISTS troupe_libraries)
   install(TARGETS troupe_${folder} EXPORT troupeTargets)
-  install(DIRECTORY ${folder}/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/troupe/${folder}
-          FILES_MATCHING PATTERN "*.hpp")
 endforeach()
 install(TARGETS troupe_placement troupe_testing EXPORT troupeTargets)
 # For users, troupe::groups provides the node and its backups, as in earlier releases.
@@ -22,8 +20,6 @@ set(troupe_internal_folders ${troupe_libraries})
 set(troupe_nacos_state_flag "")
 if(TROUPE_NACOS)
   install(TARGETS troupe_nacos_state EXPORT troupeTargets)
-  install(DIRECTORY nacos/state DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/troupe/nacos
-          FILES_MATCHING PATTERN "*.hpp")
   list(APPEND troupe_internal_folders nacos)
   # For users, troupe::processors provides the Nacos processors, as in earlier releases. Inside
   # Troupe's own build it must not. The linker takes nothing from an archive that is not used.
@@ -42,8 +38,49 @@ foreach(folder IN LISTS troupe_internal_folders ITEMS apps)
           DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/troupe/${folder})
 endforeach()
 include(MovedHeaders)
-troupe_install_moved_headers("${PROJECT_SOURCE_DIR}/cmake/moved_headers.txt"
-                             ${CMAKE_INSTALL_INCLUDEDIR}/troupe)
+set(troupe_header_lists "${PROJECT_SOURCE_DIR}/cmake/moved_headers.txt"
+                        "${PROJECT_SOURCE_DIR}/cmake/released_headers.txt")
+foreach(list IN LISTS troupe_header_lists)
+  troupe_install_moved_headers("${list}" ${CMAKE_INSTALL_INCLUDEDIR}/troupe)
+endforeach()
+
+# An installed header can never be taken away, so only these internal headers are installed: the
+# released ones, and those that an installed header includes. The includes are followed at install
+# time, because editing a header does not configure the project again.
+set(troupe_header_dir ${CMAKE_INSTALL_INCLUDEDIR}/troupe)
+if(NOT IS_ABSOLUTE "${troupe_header_dir}")
+  set(troupe_header_dir "\${CMAKE_INSTALL_PREFIX}/${troupe_header_dir}")
+endif()
+list(JOIN troupe_internal_folders "|" troupe_internal_pattern)
+string(CONFIGURE [[
+  function(troupe_install_internal_headers source destination)
+    file(GLOB pending RELATIVE "${source}" "${source}/troupe/*.hpp")
+    foreach(list IN LISTS ARGN)
+      file(STRINGS "${list}" lines REGEX "^[^#]")
+      string(REPLACE " " ";" paths "${lines}")
+      list(APPEND pending ${paths})
+    endforeach()
+    while(pending)
+      list(POP_FRONT pending header)
+      if(seen_${header} OR NOT EXISTS "${source}/${header}")
+        continue()
+      endif()
+      set(seen_${header} ON)
+      if(header MATCHES "^(@troupe_internal_pattern@)/")
+        cmake_path(GET header PARENT_PATH folder)
+        file(INSTALL "${source}/${header}" DESTINATION "${destination}/${folder}")
+      endif()
+      file(STRINGS "${source}/${header}" includes REGEX "^#include \"")
+      list(TRANSFORM includes REPLACE "^#include \"([^\"]*)\".*" "\\1")
+      list(APPEND pending ${includes})
+    endwhile()
+    set(CMAKE_INSTALL_MANIFEST_FILES ${CMAKE_INSTALL_MANIFEST_FILES} PARENT_SCOPE)
+  endfunction()
+  troupe_install_internal_headers("@PROJECT_SOURCE_DIR@" "@troupe_header_dir@"
+                                  "@troupe_header_lists@")
+]] troupe_header_rules @ONLY)
+install(CODE "${troupe_header_rules}")
+
 install(EXPORT troupeTargets NAMESPACE troupe:: DESTINATION ${troupe_package_dir})
 configure_package_config_file(cmake/troupeConfig.cmake.in
   ${PROJECT_BINARY_DIR}/troupeConfig.cmake

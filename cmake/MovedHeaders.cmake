@@ -1,9 +1,9 @@
 # troupe_install_moved_headers(LIST DESTINATION): generates and installs a forwarding header at each
-# path of an earlier release. LIST has lines of the form `old new...`. Troupe's own sources cannot
-# include these headers.
+# path of an earlier release. It reads the lines of LIST that have the form `old new...`. Troupe's
+# own sources cannot include these headers.
 function(troupe_install_moved_headers list destination)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "${list}")
-  file(STRINGS "${list}" lines REGEX "^[^#]")
+  file(STRINGS "${list}" lines REGEX "^[^#].* ")
   foreach(line IN LISTS lines)
     string(REPLACE " " ";" paths "${line}")
     list(POP_FRONT paths old)

@@ -88,6 +88,12 @@ include_released_headers() {
   compile -fsyntax-only "$WORK/all.cpp"
 }
 
+# Preprocessing finds a missing include, and takes seconds where compiling would take minutes.
+no_header_is_missing() {
+  sed -n 's|^\([^#][^ ]*\).*|#include <troupe/\1>|p' "$ROOT"/cmake/{moved,released}_headers.txt |
+    compile -E -x c++ - -o /dev/null
+}
+
 # Each compiles alone, and only caf.hpp reaches CAF, Boost or RocksDB.
 public_headers_are_light() {
   local header heavy=
@@ -187,6 +193,7 @@ check "build a server without Nacos with pkg-config" \
 check "only caf.hpp of the public headers includes CAF, Boost or RocksDB" public_headers_are_light
 check "a program's own CAF messages compile, with and without type IDs" own_caf_messages_compile
 check "every released header can be included" include_released_headers
+check "the headers of 0.5.0 are installed, with all that they include" no_header_is_missing
 check "the public headers do not hide a program's own" own_headers_win
 check "users' code is compiled without fused multiply-add" multiplication_is_not_fused
 check "build the examples of d10cef7 and f076c61" released_are_built
