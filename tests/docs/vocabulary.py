@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
-"""The manual uses the standard terms that readers search for.
+"""The manual uses the standard terms that readers search for, and describes only the newest
+feature level outside the upgrade pages, the specification and the internals.
 
-vocabulary.py [ROOT] prints each listed word with its replacement, and exits with 1 if there are
-any. Code, quoted messages in backticks and link targets are not checked.
+vocabulary.py [ROOT] prints each listed word with its replacement, and each misplaced level number,
+and exits with 1 if there are any. Code, quoted messages in backticks and link targets are not
+checked, so a page may show a message, setting or command that is about a level.
 """
 
 import pathlib
@@ -35,24 +37,40 @@ REPLACEMENTS = {
     "refusals?": "rejection",
     "is away|are away": "is down, is unreachable",
 }
+# A new cluster starts at the newest level, so only a reader who upgrades needs the numbers.
+PAGES_WITHOUT_LEVELS = ("README.md", "docs/tutorials/*.md", "docs/concepts/*.md",
+                        "docs/cookbook/*.md", "docs/how-to/*.md", "docs/reference/*.md",
+                        "docs/nacos/*.md")
+UPGRADE_PAGES = ("docs/how-to/upgrade.md", "docs/how-to/upgrade-steps.md")
+LEVELS = {
+    r"levels? (?:of )?\d+": "what the newest level does; the number belongs in an upgrade page",
+}
 
 
-def findings(text: str) -> typing.Iterator[tuple[int, str, str]]:
+def findings(text: str, replacements: dict[str, str]) -> typing.Iterator[tuple[int, str, str]]:
     """(line, word, replacement) for each listed word in the prose of a page."""
     prose = references.CODE.sub(references.blanked, references.prose(text))
     prose = references.LINK.sub("", prose)
-    for words, replacement in REPLACEMENTS.items():
+    for words, replacement in replacements.items():
         pattern = words.replace(" ", r"\s+")
         for found in re.finditer(rf"\b(?:{pattern})\b", prose, re.I):
-            yield prose.count("\n", 0, found.start()) + 1, found[0], replacement
+            yield prose.count("\n", 0, found.start()) + 1, " ".join(found[0].split()), replacement
+
+
+def matching(root: pathlib.Path, patterns: typing.Iterable[str]) -> set[pathlib.Path]:
+    return {page for pattern in patterns for page in root.glob(pattern)}
 
 
 def main() -> int:
     here = pathlib.Path(__file__).resolve()
     root = pathlib.Path(sys.argv[1]).resolve() if len(sys.argv) > 1 else here.parents[2]
-    pages = sorted(page for pattern in PAGES for page in root.glob(pattern))
-    found = [f'{page.relative_to(root)}:{line}: "{word}": write {replacement}' for page in pages
-             for line, word, replacement in findings(page.read_text(encoding="utf-8"))]
+    pages = matching(root, PAGES)
+    without_levels = matching(root, PAGES_WITHOUT_LEVELS) - matching(root, UPGRADE_PAGES)
+    found = []
+    for page in sorted(pages):
+        replacements = REPLACEMENTS | LEVELS if page in without_levels else REPLACEMENTS
+        for line, word, replacement in findings(page.read_text(encoding="utf-8"), replacements):
+            found.append(f'{page.relative_to(root)}:{line}: "{word}": write {replacement}')
     for what in found:
         print(what)
     return 1 if found or not pages else 0
