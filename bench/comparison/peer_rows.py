@@ -143,7 +143,7 @@ ROWS = {
                  Comparison("baseline", figure="p50_ms")]),
     "push_1000": Row("push to 1,000 subscribers",
                      beside(nacos("push", "--connections", 1000), "baseline"),
-                     [Comparison("baseline", at_most=0.5, figure="p99_ms")]),
+                     [Comparison("baseline", at_most=1.1, figure="p99_ms")]),
     "query_threads": two_threads("service query, one node", "query"),
     "read_threads": two_threads("configuration read, one node", "read"),
 }

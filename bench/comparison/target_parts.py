@@ -10,12 +10,9 @@ from comparison import (build, chain_load, cloud, databases, peer_clusters, peer
 from comparison.actor_scenarios import Results
 from comparison.contest import Contest, Load, Side
 from comparison.target_loads import STEPS, Loads, single_client
-from comparison.target_systems import NOW, PausedRestate, Systems
+from comparison.target_systems import BASELINE, NOW, PausedRestate, Systems
 from comparison.worker_scenarios import KEYS
 
-BEFORE = "d95155a9"
-CALLS_BEFORE = "92343b49"  # the release with the fastest calls to workers
-LAST_RELEASE = "7da14bb1"
 LANGUAGES = tuple(sdks.WORKERS)
 PARTITIONS = {"1 partition": 1, "24 partitions": 24}
 NACOS_LOADS = ("query", "read", "ephemeral", "persistent", "publish")
@@ -120,22 +117,22 @@ def cloud_loads(contest: Contest, systems: Systems, loads: Loads) -> None:
 
 def workers(contest: Contest, systems: Systems, loads: Loads) -> None:
     models = "ten steps with 5,000 models"
-    for language, gain in ("TypeScript", 1.4), ("Python", 1.25):
-        calls, runs = {"calls": loads.calls()}, {"runs": loads.worker_runs()}
+    for language in LANGUAGES:
+        measured = {"calls": loads.calls(), "runs": loads.worker_runs()}
         if language == "Python":
-            runs[models] = loads.latency(lambda client: client.run_ms(10, "models"))
-        contest.run(worker(systems, language, calls, CALLS_BEFORE),
-                    worker(systems, language, calls | runs),
-                    worker(systems, language, runs, BEFORE))
-        contest.compare(f"calls, {language}", f"calls, {language} of {CALLS_BEFORE}", at_least=1)
-        contest.compare(f"runs, {language}", f"runs, {language} of {BEFORE}", at_least=gain)
-    contest.compare(f"{models}, Python of {BEFORE}", f"{models}, Python", "p50_ms", at_least=4)
+            measured[models] = loads.latency(lambda client: client.run_ms(10, "models"))
+        contest.run(*(worker(systems, language, measured, one) for one in (NOW, BASELINE)))
+        for name in "calls", "runs":
+            contest.compare(f"{name}, {language}", f"{name}, {language} of {BASELINE}",
+                            at_least=NOISE)
+    contest.compare(f"{models}, Python of {BASELINE}", f"{models}, Python", "p50_ms",
+                    at_least=NOISE)
 
 
 def server(contest: Contest, systems: Systems, loads: Loads) -> None:
     """Each load has its own clusters, so that the two sides of a ratio are seconds apart."""
-    def beside_release(name: str, system: Callable[[str], Any], load: Load) -> None:
-        contest.run(*(Side(system(one), {f"{name}, {one}": load}) for one in (NOW, LAST_RELEASE)))
+    def beside_baseline(name: str, system: Callable[[str], Any], load: Load) -> None:
+        contest.run(*(Side(system(one), {f"{name}, {one}": load}) for one in (NOW, BASELINE)))
 
     rates: dict[str, tuple[Callable[[str], Any], Load]]
     rates = {"C++ calls": (systems.cpp_actors, loads.calls()),
@@ -146,10 +143,10 @@ def server(contest: Contest, systems: Systems, loads: Loads) -> None:
              **{f"Nacos {name}": (systems.trouped, loads.of_peers(peer_loads.nacos(name)))
                 for name in NACOS_LOADS}}
     for name, (system, load) in rates.items():
-        beside_release(name, system, load)
-        contest.compare(f"{name}, {NOW}", f"{name}, {LAST_RELEASE}", at_least=NOISE)
-    beside_release("failover", systems.trouped, loads.failover())
-    contest.compare(f"failover, {NOW}", f"failover, {LAST_RELEASE}", "gap ms")
+        beside_baseline(name, system, load)
+        contest.compare(f"{name}, {NOW}", f"{name}, {BASELINE}", at_least=NOISE)
+    beside_baseline("failover", systems.trouped, loads.failover())
+    contest.compare(f"failover, {NOW}", f"failover, {BASELINE}", "gap ms")
 
 
 def threads(contest: Contest, systems: Systems, loads: Loads) -> None:

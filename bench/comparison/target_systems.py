@@ -15,7 +15,8 @@ from comparison import (actor_scenarios, cloud, clusters, dbos, peer_clusters, r
                         speed_scenarios)
 from comparison.worker_cluster import WorkerCluster
 
-NOW = "now"  # the checkout, in place of a release's commit
+NOW = "now"  # the checkout
+BASELINE = "baseline"  # the build in --baseline
 SUSPECT_SECONDS = 6.5  # After a pause, Restate's nodes suspect each other for 5 s.
 
 
@@ -70,7 +71,7 @@ class Systems:
         return self.directory / str(next(self.numbers))
 
     def apps(self, release: str) -> pathlib.Path:
-        return pathlib.Path(self.args.apps if release == NOW else self.args.releases / release)
+        return pathlib.Path(self.args.apps if release == NOW else self.args.baseline)
 
     def prefix(self, link: str) -> list[str]:
         return self.slow.prefix(link) if self.slow else []
@@ -94,7 +95,7 @@ class Systems:
         if language == "Python":
             if release == NOW:
                 return [sdks.PYTHON, sdks.APPS / "portable.py"]
-            shutil.unpack_archive(self.package(release, "troupe-*.whl"), project, "zip")
+            shutil.unpack_archive(self.package(release, "troupe*.whl"), project, "zip")
             return [sdks.PYTHON, shutil.copy(sdks.APPS / "portable.py", project)]
         modules, current = project / "node_modules", sdks.INSTALLED / "typescript" / "node_modules"
         modules.mkdir(parents=True)

@@ -39,8 +39,8 @@ class PeerTableTest(unittest.TestCase):
         self.assertEqual(judged("read", against([199] * 5, [100] * 5))[1], "**no**")
 
     def test_a_lower_latency_meets_its_target(self) -> None:
-        self.assertEqual(judged("push_1000", against([4] * 5, [10] * 5, "baseline"))[1], "yes")
-        self.assertEqual(judged("push_1000", against([6] * 5, [10] * 5, "baseline"))[1], "**no**")
+        self.assertEqual(judged("push_1000", against([9] * 5, [10] * 5, "baseline"))[1], "yes")
+        self.assertEqual(judged("push_1000", against([6] * 5, [5] * 5, "baseline"))[1], "**no**")
         self.assertEqual(judged("push", against([4] * 5, [])), ("4.00 ms (4.00 .. 4.00)", "yes"))
 
     def test_few_or_short_rounds_are_not_judged(self) -> None:

@@ -76,6 +76,14 @@ class ContestTest(unittest.TestCase):
             {"overview": {"figures": rounds.found.rounds}}, loads.TABLES["overview"]))
 
 
+class BaselineTest(unittest.TestCase):
+    def test_a_comparison_with_another_build_needs_its_folder(self) -> None:
+        done = subprocess.run([sys.executable, "-B", ROOT / "bench" / "targets", "server",
+                               "--no-build"], capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, 2)
+        self.assertIn("need a folder as --baseline", done.stderr)
+
+
 class CloudTest(unittest.TestCase):
     def test_each_kind_of_wait_is_counted_without_the_time_of_the_work(self) -> None:
         delays, counts = [{}], dict(zip(cloud.WAITS, (5, 11, 4, 0)))
