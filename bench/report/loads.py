@@ -3,14 +3,16 @@
 import re
 from typing import NamedTuple
 
-from comparison.peer_rows import AT_RANDOM, IN_TURN, ON_PEBBLE
+from comparison.peer_rows import AT_RANDOM, ON_PEBBLE
+
+from .parts import GROUP_ROWS
 
 RATE, P50 = "per second", "p50 ms"
-BEST = r"\d\d+|[2-9]"  # the best of several numbers of clients; one client is another load
 
 
 class Versus(NamedTuple):
-    """The other side of a row. It is not `shown` if another row has its figure."""
+    """The other side of a row. It is not `shown` if another row has its figure, or one for nearly
+    the same load."""
 
     name: str
     series: str
@@ -32,20 +34,13 @@ def own(name: str, series: str, shown: bool = True) -> tuple[Versus]:
     return (Versus(name, series, shown, is_peer=False),)
 
 
-def worker(language: str) -> list[Row]:
-    is_first = language == "TypeScript"
-    return [
-        Row(f"one {language} call", "workers", f"{language}, 1 client",
-            (Versus("Restate", "Restate, 1 client", shown=is_first),), P50),
-        Row(f"one {language} call, table of 100,000 rows", "tables", f"{language}, 100,000 rows",
-            own("100 rows", f"{language}, 100 rows"), P50)]
+def one_run(language: str) -> Row:
+    peer = Versus("Restate", "Restate with one partition, 1 client", language == "TypeScript")
+    return Row(f"one {language} workflow run", "runs", f"{language}, 1 client", (peer,), P50)
 
 
-def runs(language: str) -> list[Row]:
-    peer, is_first = "Restate with one partition", language == "TypeScript"
-    return [
-        Row(f"one {language} workflow run", "runs", f"{language}, 1 client",
-            (Versus("Restate, one partition", f"{peer}, 1 client", shown=is_first),), P50)]
+def recovered(title: str, unit: str) -> Row:
+    return Row(title, "recovery", "1000 groups with placement", unit=unit)
 
 
 def sharded(title: str, load: str, unit: str = RATE) -> Row:
@@ -63,13 +58,50 @@ def beside(title: str, part: str, load: str, languages: tuple[str, ...], *peers:
 
 
 SDKS = ("TypeScript", "Python")
+IDLE_GROUPS = (1_000, 9_999)
 TABLES = {
+    "raft": [
+        Row("writes to one Raft group", "raft", "group, one group",
+            (Versus("dragonboat", "group, dragonboat"), Versus(ON_PEBBLE, f"group, {ON_PEBBLE}"))),
+        *(Row(f"writes to {AT_RANDOM[name].title.partition(' at random')[0]}", "random_groups",
+              f"{name}, Troupe", (Versus("dragonboat", f"{name}, dragonboat"),))
+          for name in GROUP_ROWS),
+        Row("one write", "raft", "group_single, Troupe",
+            (Versus("dragonboat", "group_single, dragonboat"),), P50)],
+    "kv": [
+        Row("HTTP puts", "overview", "puts, Troupe", (Versus("etcd", "puts, etcd"),)),
+        Row("puts from the native client", "kv", "kv, native client",
+            (Versus("etcd", "kv, etcd", shown=False),))],
+    "failover": [
+        Row("longest time without a write", "failover", "Troupe", (Versus("etcd", "etcd"),),
+            "gap ms")],
+    "idle": [
+        Row(title, "idle", "", unit=unit) for title, unit in (
+            ("CPU time to create the groups", "created, CPU s"),
+            ("a node's memory, divided by its groups", "memory per group, KiB"),
+            ("CPU use with all nodes up", "idle with all up, % of a core"),
+            ("CPU use with one node down", "idle with one down, % of a core"),
+            ("after the kill: 16 groups have each accepted a write", "first writes, s"),
+            ("after the kill: all groups have a leader", "all have a leader, s"),
+            ("the restarted node is ready", "returned node is ready, s"))],
+    "recovery": [
+        recovered("creating the groups", "creation, s"),
+        recovered("backing them up", "backup, s"),
+        recovered("replacing a node", "replacement, s"),
+        recovered("restoring them", "restore, s"),
+        recovered("peak disk use of a node, divided by that before the backup",
+                  "peak disk use / source")],
     "overview": [
         *beside("calls to {} actors", "overview", "calls", ("C++",), "Restate", "Valkey"),
         *(Row(f"calls to {language} actors", "overview", f"calls, {language}",
               (Versus("Restate", "calls, Restate", shown=False),)) for language in SDKS),
-        *beside("three-step runs in {}", "overview", "runs", ("C++", *SDKS), "Restate", "DBOS"),
-        Row("HTTP puts", "overview", "puts, Troupe", (Versus("etcd", "puts, etcd"),))],
+        *beside("three-step runs in {}", "overview", "runs", ("C++", *SDKS), "Restate", "DBOS")],
+    "latency": [
+        Row("one C++ call", "restate", "1 in flight: Troupe",
+            (Versus("Restate", "1 in flight: Restate"),), P50),
+        *(Row(f"one {language} call", "workers", f"{language}, 1 client", unit=P50)
+          for language in SDKS),
+        *map(one_run, SDKS)],
     "cloud": [
         *beside("one {} run in a cloud", "cloud", "one run", SDKS, "Restate", "DBOS"),
         *(Row(f"calls to a single {language} actor with a table", "cloud",
@@ -83,16 +115,11 @@ TABLES = {
     "actors": [
         Row("native calls", "shards", "calls, 1 shard"),
         Row("native calls to 1,000,000 actors", "million", r"[\d,]+ actors, 256 clients"),
-        Row("HTTP calls", "databases", "calls, Troupe",
-            (Versus("Valkey", "calls, Valkey"), Versus("PostgreSQL", "calls, PostgreSQL"))),
         Row("HTTP calls in batches of 64", "batches", "Troupe, batched", (
-            Versus("Valkey", "Valkey"), Versus("Valkey, 64 per round trip", "Valkey, pipelined"))),
-        *(Row(f"calls from one {language} process", "clients", f"{language}, 256 in flight, now")
-          for language in ("TypeScript", "Python")),
+            Versus("Valkey", "Valkey", shown=False),
+            Versus("Valkey, 64 per round trip", "Valkey, pipelined"))),
         Row("HTTP calls with idempotency keys", "keyed", "with keys",
             own("without keys", "without keys", shown=False)),
-        Row("one HTTP call", "restate", "1 in flight: Troupe",
-            (Versus("Restate", "1 in flight: Restate"),), P50),
         Row("events delivered to 1,000 watchers", "costs", "events delivered")],
     "costs": [
         Row("peak memory of a node with 1,000,000 actors", "million", "",
@@ -103,15 +130,6 @@ TABLES = {
             unit="idle nodes, % of a core"),
         Row("bytes that a node writes to disk per byte of keys and values", "costs", "",
             unit="disk bytes per payload byte and node")],
-    "workflows": [
-        Row("workflow runs", "workflows", f"Troupe, ({BEST}) in flight",
-            (Versus("Temporal", f"Temporal, ({BEST}) in flight"),)),
-        Row("one workflow run", "workflows", "Troupe, 1 in flight", tuple(
-            Versus(peer, f"{peer}, 1 in flight") for peer in ("Restate", "Temporal")), P50)],
-    "workers": [
-        *worker("TypeScript"), *worker("Python"), *runs("TypeScript"), *runs("Python"),
-        Row("Python runs from the SDK's client", "worker_workflows", r"Python, \d+ clients",
-            (Versus("Temporal", r"Temporal, \d+ clients"),))],
     "shards": [
         *(Row(f"native calls, {count} shards", "shards", f"calls, {count} shards",
               own("one shard", "calls, 1 shard", shown=False)) for count in (16, 256)),
@@ -119,22 +137,6 @@ TABLES = {
         sharded("chains of three requests", "256 chains"),
         sharded("such chains among related actors", "256 related chains")._replace(part="related"),
         sharded("one chain", "one chain", P50)],
-    "raft": [
-        Row("writes to one Raft group", "raft", "group, one group",
-            (Versus("dragonboat", "group, dragonboat"), Versus(ON_PEBBLE, f"group, {ON_PEBBLE}"))),
-        Row("such writes with dragonboat's commands", "bare", "group_bare, Troupe",
-            (Versus("dragonboat", "group_bare, dragonboat"),)),
-        Row("writes to 100 groups", "raft", "group, 100 groups",
-            own("one group", "group, one group", shown=False)),
-        Row("one write", "raft", "group_single, Troupe",
-            (Versus("dragonboat", "group_single, dragonboat"),), P50),
-        *(Row(row.title, part, f"{name}, Troupe", (Versus("dragonboat", f"{name}, dragonboat"),))
-          for part, rows in (("groups", IN_TURN), ("random_groups", AT_RANDOM))
-          for name, row in rows.items()),
-        Row("native puts", "kv", "kv, native client", (Versus("etcd", "kv, etcd"),))],
-    "failover": [
-        Row("longest time without a write", "failover", "Troupe", (Versus("etcd", "etcd"),),
-            "gap ms")],
     "nacos": [
         nacos("service queries, 10 instances", "query"),
         nacos("ephemeral registrations", "ephemeral"),

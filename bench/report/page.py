@@ -8,14 +8,14 @@ import textwrap
 
 from comparison.cloud import WAITS
 
-from .loads import RATE, TABLES
+from .loads import IDLE_GROUPS, RATE, TABLES
 from .markdown import table
 
 TEXT = pathlib.Path(__file__).resolve().with_name("page.md")
 CPU_UNITS = ("server CPU us each", "node CPU us each", "worker CPU us each")
-SUFFIXES = {RATE: "/s", "p50 ms": " ms", "gap ms": " ms", "MiB": " MiB",
-            "peak MiB of a node": " MiB", "actors: restart after a kill, s": " s",
-            "idle nodes, % of a core": "% of a core"}
+# By the end of a figure's name.
+SUFFIXES = {RATE: "/s", " ms": " ms", " s": " s", "KiB": " KiB", "MiB": " MiB",
+            "MiB of a node": " MiB", "% of a core": "% of a core"}
 MISSING = "not measured"
 
 
@@ -34,7 +34,8 @@ def cell(results, row, series):
     values = rounds_of(results, row, series, row.unit)
     if not values:
         return MISSING
-    text = rounded(statistics.median(values)) + SUFFIXES.get(row.unit, "")
+    text = rounded(statistics.median(values)) + next(
+        (suffix for end, suffix in SUFFIXES.items() if row.unit.endswith(end)), "")
     cpu = [rounded(statistics.median(found)) for unit in CPU_UNITS
            if (found := rounds_of(results, row, series, unit))]
     if cpu and row.unit == RATE:
@@ -42,6 +43,15 @@ def cell(results, row, series):
     if any(rounds_of(results, row, series, "failures")):
         text += ", with failed requests"
     return text
+
+
+def their_cell(results, row, versus):
+    if versus.shown:
+        return cell(results, row, versus.series)
+    is_above = any(other.part == row.part and versus.series in (
+        other.series, *(one.series for one in other.versus if one.shown))
+        for rows in TABLES.values() for other in rows)
+    return "see above" if is_above else "left out"
 
 
 def advantage(results, row, versus):
@@ -58,6 +68,10 @@ def table_of(results, rows):
         return table(("operation", *WAITS), [
             (row.title, *(cell(results, row._replace(unit=kind), row.series) for kind in WAITS))
             for row in rows])
+    if rows is TABLES["idle"]:
+        return table(("measure", *(f"{count:,} groups" for count in IDLE_GROUPS)), [
+            (row.title, *(cell(results, row, f"{count} groups") for count in IDLE_GROUPS))
+            for row in rows])
     if not any(row.versus for row in rows):
         return table(("cost", "Troupe"),
                      [(row.title, cell(results, row, row.series)) for row in rows])
@@ -68,8 +82,7 @@ def table_of(results, rows):
             lines.append((*own, "", "", ""))
         for versus in row.versus:
             ratio = advantage(results, row, versus)
-            lines.append((*own, versus.name,
-                          cell(results, row, versus.series) if versus.shown else "see above",
+            lines.append((*own, versus.name, their_cell(results, row, versus),
                           f"{rounded(ratio)} ×" if ratio else ""))
             own = ("", "")
     return table(("load", "Troupe", "compared with", "its result", "ratio"), lines)

@@ -5,11 +5,12 @@ Figures map "SERIES, UNIT" to one value per round, as in the output of bench/act
 
 from typing import Any
 
-from comparison import databases, dbos, figures, peer_programs, peer_rows, restate, temporal
+from comparison import databases, dbos, figures, peer_programs, restate
 from report import peer_table
 
 Figures = dict[str, list[float]]
 NACOS_ROWS = "memory,query,read,ephemeral,persistent,publish,publish_single,read_single"
+GROUP_ROWS = ("random_16x4096", "random_256x4096", "random_1000x4096")
 SAMPLE_UNITS = {"rate": "per second", "p50_ms": "p50 ms", "p99_ms": "p99 ms",
                 "cpu_us": "server CPU us each", "mib": "MiB", "failures": "failures"}
 PEER_VERSIONS = {
@@ -17,7 +18,6 @@ PEER_VERSIONS = {
     "DBOS": dbos.SDK.rpartition("=")[2],
     "Valkey": databases.PACKAGES[0].partition("=")[2],
     "PostgreSQL": databases.PACKAGES[1].partition("=")[2],
-    "Temporal": temporal.SERVER_VERSION,
     "dragonboat": f"v4 ({peer_programs.DRAGONBOAT[-12:-5]})",
     "etcd": peer_programs.ETCD[1:],
     "r-nacos": peer_programs.RNACOS}
@@ -25,35 +25,33 @@ PEER_VERSIONS = {
 
 def commands(is_quick: bool) -> dict[str, list[str]]:
     """The programs of bench/ with their arguments, by the name of the part."""
-    def times(rounds: int, when_quick: str = "", seconds: int = 5) -> str:
+    def times(rounds: int, seconds: int, when_quick: str = "") -> str:
         return f"--rounds 1 --seconds 1 {when_quick}" if is_quick else (
             f"--rounds {rounds} --seconds {seconds}")
 
-    few = "--actors 1000"
+    few, cold = "--actors 1000", "--warmup 0.3"
     lines = {
-        **{part: f"targets {part} {times(7, seconds=2)}"
-           for part in ("overview", "cloud", "waits")},
-        "restate": f"actors restate {times(5, '--actors 256')}",
-        "databases": f"actors databases {times(5, few)}",
-        "batches": f"actors batches {times(7, few, 2)}",
-        "clients": f"workers clients {times(3, seconds=2)}",
-        "keyed": f"actors keyed {times(5, few)}",
-        "costs": f"actors costs {times(5)}",
-        "million": f"actors million {times(1, '--actors 2000')}",
-        "workflows": f"workflows peers {times(3)}",
-        "workers": f"workers counter {times(3)}",
-        "worker_workflows": f"workers workflows {times(3)}",
-        "runs": f"workers runs {times(3, seconds=3)}",
-        "tables": f"workers tables {times(5, seconds=2)}",
-        "shards": f"actors shards --rows calls,calls-256,messages,chain,chains {times(5, few)}",
-        "related": f"actors shards --rows related-chains {times(7, few, 2)}",
-        **{part: f"peers --brief --rows {','.join(rows)} {times(7, '--warmup 0.3')}"
-           for part, rows in (("raft", ("group", "group_single")), ("bare", ("group_bare",)),
-                              ("groups", peer_rows.IN_TURN),
-                              ("random_groups", peer_rows.AT_RANDOM))},
-        "kv": f"peers --rows kv {times(5, '--warmup 0.3')}",
+        # A round of these two must last until the first content check; see bench/peers.
+        "raft": f"peers --brief --rows group,group_single {times(5, 5, cold)}",
+        "random_groups": f"peers --brief --rows {','.join(GROUP_ROWS)} {times(5, 5, cold)}",
+        "kv": f"peers --brief --rows kv {times(3, 3, cold)}",
         "failover": "failover --etcd --rounds " + ("1 --seconds 4" if is_quick else "5"),
-        "nacos": f"peers --rows {NACOS_ROWS} {times(5, '--warmup 0.3')}"}
+        "idle": "lost_node " + ("--groups 1000 --seconds 1" if is_quick else "--seconds 5"),
+        "recovery": "targets recovery --groups 1000 --placement with --rounds "
+                    + ("1" if is_quick else "3"),
+        "overview": f"targets overview {times(5, 2)}",
+        "batches": f"actors batches {times(5, 2, few)}",
+        "keyed": f"actors keyed {times(3, 3, few)}",
+        "costs": f"actors costs {times(3, 5)}",
+        "million": f"actors million {times(1, 5, '--actors 2000')}",
+        "restate": f"actors restate {times(3, 2, '--actors 256')}",
+        "workers": f"workers counter --no-peers {times(3, 2)}",
+        "runs": f"workers runs {times(3, 3)}",
+        "cloud": f"targets cloud {times(3, 2)}",
+        "waits": f"targets waits {times(3, 2)}",
+        "shards": f"actors shards --rows calls,calls-256,messages,chain,chains {times(3, 2, few)}",
+        "related": f"actors shards --rows related-chains {times(3, 2, few)}",
+        "nacos": f"peers --rows {NACOS_ROWS} {times(5, 2, cold)}"}
     return {name: line.split() for name, line in lines.items()}
 
 
@@ -66,6 +64,9 @@ def figures_of(program: str, output: Any) -> Figures:
     if program == "failover":
         return {f"{system}, gap ms": [one["longest_gap_ms"] for one in output[key]["rounds"]]
                 for system, key in (("Troupe", "killed"), ("etcd", "etcd_killed"))}
+    if program == "lost_node":
+        return {f"{groups} groups, {name}": [value] for groups, run in output["runs"].items()
+                for name, value in run.items() if value is not None}
     if program == "actors":
         return dict(output)
     (of_only_part,) = output.values()

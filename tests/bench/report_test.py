@@ -29,22 +29,35 @@ def words_of(results):
 
 class ReportTest(unittest.TestCase):
     def test_a_rate_has_its_cpu_time_and_the_median_of_the_ratios_of_its_rounds(self):
-        text = page.of({"databases": part({
-            "calls, Troupe, per second": [10, 12_345, 30_000],
-            "calls, Troupe, server CPU us each": [40, 48.26, 90],
-            "calls, Valkey, per second": [5, 12_345, 10_000]})})
-        self.assertIn("| HTTP calls | 12,300/s (48.3 µs) | Valkey | 10,000/s | 2 × |", text)
-        self.assertIn("| PostgreSQL | not measured |  |", text)
+        text = page.of({"overview": part({
+            "calls, C++, per second": [10, 12_345, 30_000],
+            "calls, C++, server CPU us each": [40, 48.26, 90],
+            "calls, Restate, per second": [5, 12_345, 10_000]})})
+        self.assertIn("| calls to C++ actors | 12,300/s (48.3 µs) | Restate | 10,000/s | 2 × |",
+                      text)
+        self.assertIn("| Valkey | not measured |  |", text)
 
     def test_a_longer_time_than_a_peers_is_listed_as_a_loss(self):
         loss = "- etcd: longest time without a write"
         self.assertIn(loss, page.of({"failover": failover([200], [100])}))
         self.assertNotIn(loss, page.of({"failover": failover([100], [200])}))
 
-    def test_the_busy_workflow_row_takes_any_number_of_clients_but_one(self):
-        text = page.of({"workflows": part({"Troupe, 1 in flight, per second": [7],
-                                           "Troupe, 1024 in flight, per second": [900]})})
-        self.assertIn("| workflow runs | 900/s |", text)
+    def test_see_above_refers_only_to_a_figure_of_the_same_rounds(self):
+        text = page.of({"kv": part({})})
+        self.assertIn("| calls to Python actors | not measured | Restate | see above |", text)
+        self.assertIn("| puts from the native client | not measured | etcd | left out |", text)
+
+    def test_idle_groups_have_a_column_for_each_count_and_a_timeout_is_no_figure(self):
+        figures, _ = parts.read("lost_node", {"runs": {"1000": {"first writes, s": 0.25},
+                                                       "9999": {"first writes, s": None}}})
+        self.assertIn("accepted a write | 0.25 s | not measured |",
+                      page.of({"idle": part(figures)}))
+
+    def test_each_comparison_has_at_least_three_rounds(self):
+        commands = parts.commands(is_quick=False)
+        for name in {row.part for row in ROWS if row.versus}:
+            rounds = commands[name][commands[name].index("--rounds") + 1]
+            self.assertGreaterEqual(int(rounds), 3, name)
 
     def test_no_series_is_shown_twice_and_each_part_has_a_row(self):
         shown = [(row.part, series, row.unit) for row in ROWS
