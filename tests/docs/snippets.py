@@ -103,8 +103,10 @@ def unknown_in_tabs(root: pathlib.Path, page: pathlib.Path) -> typing.Iterator[s
 
 
 def untranslated(root: pathlib.Path) -> typing.Iterator[str]:
-    """README.zh-CN.md has the blocks of README.md, whose commands manual_test.py runs."""
-    english, chinese = ([re.sub(r" +# .*", "", part["body"])
+    """README.zh-CN.md has the blocks of README.md, whose commands manual_test.py runs. Only the
+    comments and a diagram's labels are translated."""
+    english, chinese = (["diagram" if part["language"] == "mermaid"
+                         else re.sub(r" +# .*", "", part["body"])
                          for part, _, _ in manual_page.parts(root / name) if not part["options"]]
                         for name in ("README.md", "README.zh-CN.md"))
     if english != chinese:
