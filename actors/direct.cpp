@@ -2,14 +2,13 @@
 
 #include <chrono>
 
+#include "actors/actor_flags.hpp"
 #include "actors/held_thread.hpp"
 #include "codec/invariant.hpp"
 
 namespace troupe::actors {
 namespace {
 
-/// A bit of an actor's flags that CAF 0.17 does not use.
-constexpr int allows_direct_turns_flag = 0x00800000;
 constexpr int turns_on_stack_max = 8;
 constexpr std::chrono::milliseconds stack_time_max{5};
 /// An actor that other threads keep busy must not hold up the sender for long.

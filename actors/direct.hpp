@@ -24,7 +24,7 @@ namespace troupe::actors {
 inline std::atomic<bool> has_direct_turns{true};
 
 /// For an actor to call as it starts. It must never block, skip a message, await a response, or use
-/// a stream or a receive timeout. Others, such as users' processors, always go to the scheduler.
+/// a stream or a receive timeout. A processor's host does so only if it is `never_blocks`.
 void allow_direct_turns(caf::scheduled_actor& self);
 [[nodiscard]] bool allows_direct_turns(const caf::resumable& job);
 

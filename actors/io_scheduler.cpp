@@ -11,6 +11,7 @@
 #include <thread>
 #include <vector>
 
+#include "actors/actor_flags.hpp"
 #include "actors/allowed_cores.hpp"
 #include "actors/applying/processor_children.hpp"
 #include "actors/applying/processor_threads.hpp"
@@ -34,9 +35,6 @@ constexpr std::size_t messages_at_once = 10;
 /// A woken processor waits this long for others, and then for the end of the current turn.
 constexpr std::chrono::microseconds hand_over_delay{200};
 
-/// Bits of an actor's flags that CAF 0.17 does not use.
-constexpr int is_processor_flag = 0x40000000;
-constexpr int is_user_actor_flag = 0x20000000;
 thread_local std::optional<actor_kind> spawned_kind;
 /// The user's actor whose turn this thread is running.
 thread_local const caf::scheduled_actor* running_user_actor = nullptr;
