@@ -52,6 +52,7 @@ const summaryOf = (status, now, retryNow) => [
     card(t("version"), number(status.version)),
   ),
   status.error && notice(status.error, status.phase === "failed"),
+  status.undone && notice(t("run.undone")),
   status.cancel_requested && !status.ended_ms && notice(t("run.cancelRequested")),
   status.waiting_for.length > 0 &&
     h(

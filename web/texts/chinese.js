@@ -393,6 +393,7 @@ export const chinese = {
   "run.started": "开始于",
   "run.ended": "结束于",
   "run.queued": "排队的信号",
+  "run.undone": "该运行已撤销其步骤。",
   "run.repeats": "修复将重复",
   "run.waitingFor": "正在等待",
   "run.input": "输入",

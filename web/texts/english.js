@@ -392,6 +392,7 @@ export const english = {
   "run.started": "Started",
   "run.ended": "Ended",
   "run.queued": "Queued signals",
+  "run.undone": "The run has undone its steps.",
   "run.repeats": "A repair repeats",
   "run.waitingFor": "Waiting for",
   "run.input": "Input",
