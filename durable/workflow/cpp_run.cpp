@@ -471,7 +471,7 @@ encoded_outcome cpp_run::end_child(const child_message& ended) {
   const auto marks = marks_in(ended.parent_key);
   const auto flags = note_child_end(child, marks, number);
   if (number == 0) {
-    if ((marks & run_mark::busy) != 0) return unchanged();
+    if ((marks & run_mark::busy) != 0) return save_if_marked();
     if (!end_earlier_child(backend_, child.id) && ended.is_failed) {
       report_late_failure(ended.payload.view(), true);
     }

@@ -395,7 +395,7 @@ encoded_outcome live_run::respond(const work_item& response) {
     }
     return save_if_marked();
   }
-  if (number == 0) return unchanged();
+  if (number == 0) return marks == 0 ? unchanged() : save_if_marked();
   const auto request = journal_.step(number).request;
   const auto kind = request.kind;
   if (kind != step_kind::call && kind != step_kind::child) return unchanged();

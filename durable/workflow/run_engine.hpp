@@ -213,6 +213,10 @@ class run_engine {
   std::uint32_t note_child_end(const child_link& child, std::uint32_t marks, step_number number);
   /// Nothing runs in a held child any more.
   encoded_outcome note_child_settled(const child_link& child, bool is_of_this_journal);
+  /// For a held child that was unfinished or busy at a restart.
+  void keep_across_restart(const child_link& child, bool is_busy);
+  /// Such a child may complete in spite of its cancellation, so its failed owner must stay.
+  [[nodiscard]] bool may_undo_earlier_children() const;
   /// For the request of undo_child_name, which takes the place of the one that started this run.
   encoded_outcome undo_for(std::uint64_t request_id, std::string_view tag);
 
@@ -246,6 +250,7 @@ class run_engine {
   [[nodiscard]] std::int64_t retention_end_ms() const;
   /// Whether a finished run is still needed, to run a step or to report its failure.
   [[nodiscard]] bool has_pending_work();
+  [[nodiscard]] bool outlasts_retention();
   [[nodiscard]] bool has_signals_to_report();
   [[nodiscard]] std::optional<std::int64_t> next_wake_ms();
 

@@ -102,8 +102,10 @@ std::uint32_t run_engine::note_child_end(const child_link& child, std::uint32_t 
   const bool has_left_work = (marks & run_mark::left_work) != 0;
   // The function may have ended, and then never sees this result.
   if (has_left_work) note_left_work();
-  if ((marks & run_mark::busy) != 0) {
-    // A child from before a restart has its row already.
+  const bool is_busy = (marks & run_mark::busy) != 0;
+  if (is_held && number == 0 && has_earlier_child(backend_, child.id)) {
+    keep_across_restart(child, is_busy);
+  } else if (is_busy) {
     if (number != 0) {
       keep_earlier_child(backend_, child, !journal_.step(number).has(record_flag::shielded));
     }
@@ -116,7 +118,22 @@ std::uint32_t run_engine::note_child_end(const child_link& child, std::uint32_t 
          ((marks & run_mark::undone) != 0 ? record_flag::undone : 0);
 }
 
+/// A cancellation that has reached the child came too late, so undoing must send another.
+void run_engine::keep_across_restart(const child_link& child, bool is_busy) {
+  end_earlier_child(backend_, child.id);
+  if (is_busy) {
+    keep_earlier_child(backend_, child, false);
+  } else {
+    adopt_child(backend_, journal_.header(), child);
+  }
+  review_children();
+}
+
 encoded_outcome run_engine::note_child_settled(const child_link& child, bool is_of_this_journal) {
+  if (!is_of_this_journal && has_earlier_child(backend_, child.id)) {
+    keep_across_restart(child, false);
+    return save_if_marked();
+  }
   end_earlier_child(backend_, child.id);
   if (is_of_this_journal && may_undo_children()) {
     hold_child(backend_, journal_.header(), child);
@@ -140,10 +157,18 @@ bool run_engine::review_other_children() {
       stop_earlier_children(backend_, totals.is_terminated ? child_reach::all : cancelled, stop)) {
     return true;
   }
-  return is_strict() && release_children(backend_, may_undo_children() ? &header : nullptr,
-                                         [&](const child_link& child) {
-                                           send_order(child, parent_order::release);
-                                         });
+  const auto release = [&](const child_link& child) { send_order(child, parent_order::release); };
+  const auto undo = [&](const child_link& child) {
+    stop(child);
+    release(child);
+  };
+  if (stops_everything() && release_adopted_children(backend_, header, undo)) return true;
+  return is_strict() &&
+         release_children(backend_, may_undo_children() ? &header : nullptr, release);
+}
+
+bool run_engine::may_undo_earlier_children() const {
+  return stops_everything() && has_earlier_children(backend_);
 }
 
 /// A review that is in progress ends with them anyway.

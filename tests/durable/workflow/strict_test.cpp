@@ -244,6 +244,42 @@ TEST_CASE("a child cannot restart while it has something to undo") {
   CHECK(c.echoes() == "charge refund ");
 }
 
+TEST_CASE("a restart makes only those children final that have completed before it") {
+  const bool fails = GENERATE(true, false);
+  const std::string late = GENERATE("plain", "shielded", "through a child");
+  // The parent ends after the late child, or more than its retention before it.
+  const auto lifetime = GENERATE(1h, 72h);
+  CAPTURE(fails, late, lifetime.count());
+  const auto body = [=](workflow& w, const job& input) -> std::string {
+    const auto ship = [&] {
+      w.sleep(48h).get();
+      return w.effect(echo{"ship"}).undo(echo{"recall"}).get();
+    };
+    if (input.text == "pay") return take_payment(w);
+    if (input.text == "plain") return ship();
+    if (input.text == "shielded") return w.shielded(ship);
+    if (input.text == "through a child") {
+      static_cast<void>(w.child<scripted>("parcel", job{"shielded"}));
+      return "dispatched";
+    }
+    if (input.text.empty()) {
+      w.child<scripted>("pay", job{"pay"}).get();
+      static_cast<void>(w.child<scripted>("late", job{late}));
+      w.restart(job{"again"});
+    }
+    w.sleep(lifetime).get();
+    if (fails) throw step_failed("over");
+    return "done";
+  };
+  scripted_cluster c(body, ruled_app(), at_level(7));
+  c.send(job{});
+  c.sim.run_for(73h);
+  const bool is_stopped = late == "plain" && lifetime == 1h;
+  CHECK(c.echoes() == (!fails ? "charge ship " : is_stopped ? "charge " : "charge ship recall "));
+  c.sim.run_for(50h);
+  for (const auto* key : {"r", "pay", "late", "parcel"}) CHECK(c.status(key).phase.empty());
+}
+
 TEST_CASE("a late cancellation fails a run only if its completed child has something to undo") {
   const bool has_undo = GENERATE(true, false);
   const auto body = [has_undo](workflow& w, const job& input) -> std::string {
