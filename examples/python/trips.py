@@ -31,8 +31,10 @@ class Approve:
 async def booking(w: troupe.Workflow, guest: str, cents: int) -> str:
     for what in (f"flight for {guest}", f"hotel for {guest}"):
         await w.step("reserve", agency, "reserve", what).undo(agency, "release", what)
-    if cents > 100_000 and not (await w.signal(Approve).within(timedelta(hours=48))).ok:
-        raise troupe.StepFailed("not approved")
+    if cents > 100_000:
+        first, decision = await w.race(person=w.signal(Approve), late=w.sleep(timedelta(hours=48)))
+        if first == "late" or not decision.ok:
+            raise troupe.StepFailed("not approved")
     bill = f"{cents} from {guest}"
     await w.step("charge", agency, "charge", bill).undo(agency, "refund", bill)
     return "booked"

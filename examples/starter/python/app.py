@@ -48,8 +48,11 @@ def ship(item: str, address: str) -> str:
 async def order(w: troupe.Workflow, item: str) -> str:
     """After a crash this runs again with its steps' recorded results, so I/O belongs in a step."""
     await w.call(Stock, item, Stock.take).undo(Stock, item, Stock.add, count=1)
-    # A timeout fails the run, and the undo step above then returns the item.
-    confirmed = await w.signal(Confirm).within(timedelta(hours=24))
+    try:
+        confirmed = await w.signal(Confirm).within(timedelta(hours=24))
+    except troupe.StepTimeout:
+        # This fails the run, and the undo step above then returns the item.
+        raise troupe.StepFailed("not confirmed") from None
     return await w.step("ship", ship, item, confirmed.address)
 
 

@@ -189,6 +189,34 @@ def test_a_restart_releases_finished_children_and_keeps_those_that_run(shop: Sho
     assert shop.done == ["charge"]
 
 
+@pytest.mark.parametrize("lifetime", [MINUTE, 3 * DAY])
+def test_a_child_that_completes_after_a_restart_is_undone_with_its_parent(
+        shop: Shop, lifetime: timedelta) -> None:
+    async def parcel(w: troupe.Workflow) -> None:
+        with w.shielded():
+            await w.sleep(2 * DAY)
+            await shop.step(w, "ship", "recall")
+
+    async def dispatch(w: troupe.Workflow) -> None:
+        await w.sleep(MINUTE / 2)
+        w.child(shop.job, "second")
+
+    async def order(w: troupe.Workflow) -> None:
+        w.child(shop.job, "first")
+        w.child(shop.job, "dispatch")
+        w.restart(2)
+
+    async def order_again(w: troupe.Workflow) -> None:
+        await w.sleep(lifetime)
+        raise troupe.StepFailed("over")
+
+    shop.start(retention=DAY / 2, order=order, order_again=order_again, dispatch=dispatch,
+               first=parcel, second=parcel)
+    shop.sim.advance(5 * DAY)
+    assert sorted(shop.done) == ["recall", "recall", "ship", "ship"]
+    assert {shop.end(key)[0] for key in ("order", "dispatch", "first", "second")} == {""}
+
+
 def test_a_failure_ends_the_retries_of_effects_without_undo_steps(shop: Shop) -> None:
     async def order(w: troupe.Workflow) -> None:
         await shop.pay(w)
@@ -200,6 +228,28 @@ def test_a_failure_ends_the_retries_of_effects_without_undo_steps(shop: Shop) ->
     shop.start(order=order)
     shop.down.clear()
     assert shop.end(after=DAY) == ("failed", "fraud", True)
+    assert shop.done == ["charge", "refund"]
+
+
+@pytest.mark.parametrize("rule, phase", [("strict", "stuck"), ("stop", "failed")])
+@pytest.mark.parametrize("wait", [
+    lambda shop, w: w.signal(Say).within(DAY),
+    lambda shop, w: w.step("ship", shop.note, "ship").within(30 * MINUTE),
+    lambda shop, w: asyncio.wait_for(w.signal(Say), 3600)], ids=["signal", "effect", "wait_for"])
+def test_an_uncaught_deadline_undoes_no_strict_run_until_it_is_cancelled(
+        shop: Shop, rule: Any, phase: str, wait: Any) -> None:
+    async def order(w: troupe.Workflow) -> None:
+        await shop.pay(w)
+        await wait(shop, w)
+
+    shop.down.add("ship")
+    shop.start(rule, order=order)
+    found, error, _ = shop.end(after=2 * DAY)
+    assert found == phase
+    if rule == "strict":
+        assert ("a deadline has passed" in error, shop.done) == (True, ["charge"])
+        shop.run("order").cancel()
+        assert shop.end() == UNDONE
     assert shop.done == ["charge", "refund"]
 
 

@@ -145,7 +145,8 @@ class RunCancelled(Exception):
 
 
 class StepTimeout(StepFailed, TimeoutError):
-    """The deadline of `Step.within` came first. The step itself continues."""
+    """The deadline of `Step.within` came first. The step itself continues. If nothing catches
+    this, a strict run is stuck, and any other fails."""
 
 
 class StepUncertain(Exception):

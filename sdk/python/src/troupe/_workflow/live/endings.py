@@ -3,8 +3,19 @@
 import asyncio
 from typing import Any
 
-from ..._errors import Reject, RunCancelled, StepFailed, StepUncertain, leaves
+from ..._errors import Reject, RunCancelled, StepFailed, StepTimeout, StepUncertain, leaves
 from .steps import LiveStep
+
+
+DEADLINE_ADVICE = ("a deadline has passed, and time never starts an undo; catch the exception and "
+                   "raise StepFailed to undo the run, or cancel the run")
+
+
+def is_deadline(error: BaseException) -> bool:
+    """Whether it comes from `within`, `asyncio.timeout` or `asyncio.wait_for`."""
+    return isinstance(error, StepTimeout) or (
+        isinstance(error, asyncio.TimeoutError)
+        and isinstance(error.__cause__, asyncio.CancelledError))
 
 
 class Endings:
@@ -16,8 +27,11 @@ class Endings:
         if step._is_ordinary and not isinstance(error, StepFailed):
             self._raised[id(error)] = error, step
 
-    def fails_run(self, error: BaseException, steps: int, has_stop_rule: bool) -> bool:
+    def fails_run(self, error: BaseException, steps: int, has_stop_rule: bool,
+                  is_strict: bool) -> bool:
         """For a run that has started this many steps. Any other exception makes it stuck."""
+        if is_strict and self.is_uncaught_deadline(error):
+            return False
         if isinstance(error, StepFailed):
             # `resume` repeats a call whose handler threw, but only until the next step starts.
             return not has_stop_rule or error._bug_at_step != steps
@@ -25,14 +39,14 @@ class Endings:
             return id(error) in self._raised and self._raised[id(error)][1]._undos > 0
         return self.is_outcome(error)
 
+    def is_uncaught_deadline(self, error: BaseException) -> bool:
+        """A step's own TimeoutError is a rejection, if `rejects` lists it."""
+        return is_deadline(error) and id(error) not in self._raised
+
     def bug_in(self, error: BaseException) -> BaseException | None:
         return next((each for each in leaves(error) if not self.is_outcome(each)), None)
 
     def is_outcome(self, error: BaseException) -> bool:
         """Whether it comes from a step, rather than from a bug in the function."""
-        if id(error) in self._raised:
-            return True
-        # As `within` does, `asyncio.timeout` and `wait_for` fail the run.
-        return isinstance(error, (Reject, RunCancelled, StepFailed, StepUncertain)) or (
-            isinstance(error, asyncio.TimeoutError)
-            and isinstance(error.__cause__, asyncio.CancelledError))
+        return id(error) in self._raised or is_deadline(error) or isinstance(
+            error, (Reject, RunCancelled, StepFailed, StepUncertain))

@@ -43,7 +43,7 @@ from ..effects import Effect
 from ..steps import DETACH, READING, Command, Step, UndoRequest
 from . import records, repairs, undo, validation
 from .arrivals import Arrivals
-from .endings import Endings
+from .endings import DEADLINE_ADVICE, Endings
 from .executions import Execution, Plan, key_of, variables_for_attempts
 from .journal import Entry, Journal, Record, is_deadline, label, only_waits
 from .loop import ONLY_STEPS, Ended, RunLoop, Task, callers, is_shielded
@@ -316,8 +316,8 @@ class Function:
             if not self._is_open():
                 return
             errors = leaves(error)
-            if bugs := [each for each in errors
-                        if not self._endings.fails_run(each, self._steps, self._stops)]:
+            if bugs := [each for each in errors if not self._endings.fails_run(
+                    each, self._steps, self._stops, self._journal.is_strict)]:
                 self.crash(bugs[0], error)
                 return
             self.blame(error, is_retry=True)
@@ -548,6 +548,8 @@ class Function:
             is_foreign = isinstance(error, RuntimeError) and any(
                 text in str(error) for text in ("different loop", "event loop", "bad yield"))
             advice = f"{ONLY_STEPS}; " if is_foreign else ""
+            if self._endings.is_uncaught_deadline(error):
+                advice = f"{DEADLINE_ADVICE}; "
             self._stick(advice + describe(error, self.workflow._function) + details(error))
 
     def _diverge(self, difference: str) -> None:
