@@ -140,7 +140,7 @@ extension health_extension(const surveyor_ptr& surveyor) {
                           const node_status&, std::vector<prometheus::MetricFamily>& all) {
     auto counts = recent->read();
     auto family = metrics::gauges("troupe_health_findings",
-                                  "Findings of this kind in the cluster, as this node sees it");
+                                  "Findings of this type in the cluster, as this node sees it");
     for (const auto& kind : health::finding_kinds) {
       metrics::add(
           family,

@@ -128,7 +128,7 @@ std::vector<MetricFamily> families_of_groups(const node_status& node) {
 }
 
 MetricFamily problem_family(const node_status& node) {
-  auto f = gauges("troupe_group_problem", "1 while this node's replica has this kind of problem");
+  auto f = gauges("troupe_group_problem", "1 while this node's replica has this type of problem");
   const auto add_group = [&f](const group_status& g) {
     std::set<problem_kind> kinds;  // Prometheus rejects a series that appears twice
     for (const auto& problem : g.problems) kinds.insert(problem.kind);
@@ -238,8 +238,8 @@ void add_queues(std::vector<MetricFamily>& all, const node_status& node,
   compare(from.queues->read());
   compare(node.queues);
   for (const auto& g : node.groups) compare(g.queues);
-  auto used = gauges("troupe_queue_used", "Length of the fullest queue of this kind");
-  auto limit = gauges("troupe_queue_limit", "Limit of a queue of this kind");
+  auto used = gauges("troupe_queue_used", "Length of the fullest queue of this type");
+  auto limit = gauges("troupe_queue_limit", "Limit of a queue of this type");
   for (const auto& [name, q] : fullest) {
     add(used, {{"queue", q.queue}}, number(q.used));
     add(limit, {{"queue", q.queue}}, number(q.limit));
