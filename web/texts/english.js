@@ -405,7 +405,7 @@ export const english = {
   "run.resumeWhy": "The run continues with the active version of the app, if its steps match. It repeats the steps that stopped it, which its page lists, with the same idempotency keys. If the cause remains, the run gets stuck again.",
   "run.cancel": "Cancel the run",
   "run.cancelTitle": "Cancel {key}?",
-  "run.cancelWhy": "The run is interrupted when it waits for a sleep, a signal or a child, and may then undo its work. Calls and effects finish first. Its children are cancelled too. This cannot be undone.",
+  "run.cancelWhy": "The run starts no further steps, and undoes its work and that of its children. Steps in flight and shielded steps finish first. A workflow without the cancellation rule strict may undo less. You cannot take this back.",
   "run.cancelRequested": "Cancellation was requested. If the run is stuck, resume it, or cancel it again to undo it.",
   steps: "Steps",
   "steps.none": "No steps.",

@@ -290,7 +290,7 @@ class rescue_run {
     return raft::unexpected<failure>(
         {exit_refused, "every group has a quorum except " + names_text(plan_.abandoned) +
                            ". Start one of their nodes, or repeat the command with "
-                           "--recreate-empty and then restore the app from a backup"});
+                           "--recreate-empty and then restore the lost data from a backup"});
   }
 
   static outcome unfinished(const failure& why) {
