@@ -79,7 +79,7 @@ void cpp_run::begin_again(std::string_view input, bool keeps_cancellation) {
 /// A running run awaits nothing only before the first pass of a journal, or after one that has
 /// started all that a command may.
 void cpp_run::proceed(record_kind arrived, std::string_view signal_name) {
-  if (state_.phase != run_phase::running) return;
+  if (!may_run_function()) return;
   if (arrived == record_kind::start) record_options();
   const auto ends_wait = [&](step_number number) {
     const auto& step = journal_.step(number);
@@ -104,6 +104,7 @@ void cpp_run::conclude(const replay& pass, pass_result result) {
   const bool has_returned = result.how == end::completed || result.how == end::restarted;
   if (has_returned && undo_if_work_is_lost()) return;
   if (result.how == end::restarted && refuses_restart(pass.has_undo_steps())) return;
+  if (result.how == end::restarted && postpones_restart()) return;
   if (!result.has_diverged && pass.has_begun_undoing()) note_undoing();
   if (backend_.supports(codec::feature::strict_runs)) {
     note_undo_outcome(pass.has_undone(), result.how != end::waiting && pass.has_left_work());
@@ -471,7 +472,7 @@ encoded_outcome cpp_run::end_child(const child_message& ended) {
   const auto marks = marks_in(ended.parent_key);
   const auto flags = note_child_end(child, marks, number);
   if (number == 0) {
-    if ((marks & run_mark::busy) != 0) return save_if_marked();
+    if ((marks & run_mark::busy) != 0) return unchanged();
     if (!end_earlier_child(backend_, child.id) && ended.is_failed) {
       report_late_failure(ended.payload.view(), true);
     }
@@ -556,11 +557,11 @@ encoded_outcome cpp_run::answer_parent(const child_message& parent) {
 // ---- the timer ---------------------------------------------------------------------------------
 
 std::optional<std::int64_t> cpp_run::next_work_ms() {
-  if (state_.phase == run_phase::running && journal_.header().awaited.empty()) return 0;
+  if (may_run_function() && journal_.header().awaited.empty()) return 0;
   std::optional<std::int64_t> first;
   for (const auto number : journal_.totals().pending.first(SIZE_MAX)) {
     const auto& step = journal_.step(number);
-    if (step.request.kind != step_kind::sleep) continue;
+    if (step.request.kind != step_kind::sleep || waits_for_children(step)) continue;
     first = std::min(first.value_or(step.due_ms), step.due_ms);
   }
   return first;
@@ -571,7 +572,8 @@ void cpp_run::do_timed_work() {
   std::vector<std::pair<std::int64_t, step_number>> due;
   for (const auto number : journal_.totals().pending.first(SIZE_MAX)) {
     const auto& step = journal_.step(number);
-    if (step.request.kind == step_kind::sleep && step.due_ms <= now_ms) {
+    if (step.request.kind == step_kind::sleep && step.due_ms <= now_ms &&
+        !waits_for_children(step)) {
       due.emplace_back(step.due_ms, number);
     }
   }

@@ -1,7 +1,5 @@
 #include "durable/workflow/earlier_children.hpp"
 
-#include <algorithm>
-#include <array>
 #include <utility>
 #include <vector>
 
@@ -17,7 +15,6 @@ constexpr std::string_view earlier_children_table = "troupe_children";
 constexpr char cancelled_child = 'c';
 constexpr char shielded_child = 's';
 constexpr char unshielded_child = 'u';
-constexpr std::array child_states{unshielded_child, shielded_child, cancelled_child};
 
 /// A handler may write 4 MiB, and also stops the steps of its journal.
 constexpr std::size_t stopped_children_max = 500;
@@ -32,7 +29,7 @@ void keep_earlier_child(context_backend& backend, const child_link& child, bool 
 
 bool end_earlier_child(context_backend& backend, std::string_view id) {
   if (!backend.supports(codec::feature::run_endings)) return false;
-  for (const char kind : child_states) {
+  for (const char kind : {unshielded_child, shielded_child, cancelled_child}) {
     const auto key = kind + std::string(id);
     if (!backend.get_row(earlier_children_table, key)) continue;
     backend.erase_row(earlier_children_table, key);
@@ -61,12 +58,6 @@ bool stop_earlier_children(context_backend& backend, child_reach reach,
     if (!terminates) backend.put_row(earlier_children_table, cancelled_child + child.id, value);
   }
   return rows.size() == stopped_children_max;
-}
-
-bool has_earlier_child(const context_backend& backend, std::string_view id) {
-  return std::ranges::any_of(child_states, [&](char state) {
-    return backend.get_row(earlier_children_table, state + std::string(id)).has_value();
-  });
 }
 
 bool has_earlier_children(const context_backend& backend) {

@@ -34,7 +34,6 @@ bool end_earlier_child(context_backend& backend, std::string_view id);
 /// Calls `stop` for one batch of those that it has yet to reach. Returns whether more may remain.
 bool stop_earlier_children(context_backend& backend, child_reach reach,
                            const std::function<void(const child_link&)>& stop);
-[[nodiscard]] bool has_earlier_child(const context_backend& backend, std::string_view id);
 [[nodiscard]] bool has_earlier_children(const context_backend& backend);
 void forget_earlier_children(context_backend& backend);
 

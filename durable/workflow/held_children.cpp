@@ -14,24 +14,9 @@ namespace {
 constexpr std::string_view held_children_table = "troupe_held";
 /// A handler may write 4 MiB, and also stops steps and earlier children.
 constexpr std::size_t released_children_max = 500;
-/// It precedes the ID of an adopted child.
-constexpr std::string_view adopted_prefix = "adopted/";
-
-using held_rows = std::vector<std::pair<std::string, std::string>>;
 
 std::string held_child_key(const journal_header& of, std::string_view id) {
   return (hex_of_number(of.seed_low) + '/').append(id);
-}
-
-bool release_rows(context_backend& backend, const held_rows& rows,
-                  const std::function<void(const child_link&)>& release) {
-  for (const auto& [key, value] : rows) {
-    const std::string_view run = value;
-    const auto slash = run.find('/');
-    release({run.substr(0, slash), run.substr(slash + 1), key.substr(key.rfind('/') + 1)});
-    backend.erase_row(held_children_table, key);
-  }
-  return rows.size() == released_children_max;
 }
 
 }  // namespace
@@ -39,10 +24,6 @@ bool release_rows(context_backend& backend, const held_rows& rows,
 void hold_child(context_backend& backend, const journal_header& of, const child_link& child) {
   backend.put_row(held_children_table, held_child_key(of, child.id),
                   std::string(child.type).append("/").append(child.key));
-}
-
-void adopt_child(context_backend& backend, const journal_header& by, const child_link& child) {
-  hold_child(backend, by, {child.type, child.key, std::string(adopted_prefix) + child.id});
 }
 
 void forget_child(context_backend& backend, const journal_header& of, std::string_view id) {
@@ -57,7 +38,7 @@ bool has_held_children(const context_backend& backend) {
 
 bool release_children(context_backend& backend, const journal_header* kept,
                       const std::function<void(const child_link&)>& release) {
-  held_rows rows;
+  std::vector<std::pair<std::string, std::string>> rows;
   const auto kept_prefix = kept == nullptr ? "" : held_child_key(*kept, {});
   const auto collect = [&](std::string_view key, std::string_view run) {
     const bool is_kept = kept != nullptr && key.starts_with(kept_prefix);
@@ -74,19 +55,13 @@ bool release_children(context_backend& backend, const journal_header* kept,
   if (has_stopped && kept != nullptr) {
     backend.scan_rows(held_children_table, hex_of_number(kept->seed_low) + '0', collect);
   }
-  return release_rows(backend, rows, release);
-}
-
-bool release_adopted_children(context_backend& backend, const journal_header& by,
-                              const std::function<void(const child_link&)>& release) {
-  held_rows rows;
-  const auto prefix = held_child_key(by, adopted_prefix);
-  backend.scan_rows(held_children_table, prefix, [&](std::string_view key, std::string_view run) {
-    if (!key.starts_with(prefix)) return false;
-    rows.emplace_back(key, run);
-    return rows.size() < released_children_max;
-  });
-  return release_rows(backend, rows, release);
+  for (const auto& [key, value] : rows) {
+    const std::string_view run = value;
+    const auto slash = run.find('/');
+    release({run.substr(0, slash), run.substr(slash + 1), key.substr(key.find('/') + 1)});
+    backend.erase_row(held_children_table, key);
+  }
+  return rows.size() == released_children_max;
 }
 
 }  // namespace troupe::durable

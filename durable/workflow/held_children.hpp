@@ -2,8 +2,7 @@
 // nothing runs any more. Each has a row until the run releases it, so that it can expire.
 // Independent of the run's language. From level 7.
 //
-//   bound   the steps of one journal and the children that were unfinished when it began, plus
-//           those of earlier journals that are being released
+//   bound   the steps of one journal, plus those of earlier ones that are being released
 #pragma once
 
 #include <functional>
@@ -16,8 +15,6 @@ namespace troupe::durable {
 
 /// `of` is the header of the journal that has the child's step.
 void hold_child(context_backend& backend, const journal_header& of, const child_link& child);
-/// For a child from before a restart that has completed since. No step of `by` would undo it.
-void adopt_child(context_backend& backend, const journal_header& by, const child_link& child);
 /// For a child that is asked to undo itself, and so needs no other message.
 void forget_child(context_backend& backend, const journal_header& of, std::string_view id);
 [[nodiscard]] bool has_held_children(const context_backend& backend);
@@ -25,8 +22,5 @@ void forget_child(context_backend& backend, const journal_header& of, std::strin
 /// whether more may remain.
 bool release_children(context_backend& backend, const journal_header* kept,
                       const std::function<void(const child_link&)>& release);
-/// Likewise for the children that `by` has adopted.
-bool release_adopted_children(context_backend& backend, const journal_header& by,
-                              const std::function<void(const child_link&)>& release);
 
 }  // namespace troupe::durable

@@ -55,6 +55,9 @@ inline constexpr std::size_t shown_bytes_max = 4096;
 
 /// The name of the sleep that limits a wait.
 inline constexpr std::string_view deadline_name = "deadline";
+/// The name of the sleep that precedes the undo steps of a run with held children. It lasts until
+/// nothing runs in them.
+inline constexpr std::string_view children_wait_name = "children";
 
 /// What a replay must repeat exactly.
 struct step_request {
@@ -181,6 +184,8 @@ inline constexpr std::uint32_t next_run = 512;   ///< it has left a signal that 
 inline constexpr std::uint32_t needs_sdk_7 = 1024;
 /// Some of its work, or of a child's, could not be undone. It excludes `undone`.
 inline constexpr std::uint32_t left_work = 2048;
+/// Its function has restarted, and is replayed once nothing runs in its children.
+inline constexpr std::uint32_t awaits_children = 4096;
 }  // namespace run_mark
 
 /// The part that changes in place.

@@ -107,8 +107,8 @@ run_queue live_run::queue() const {
     return live_.needs_own_version ? queue_for(state_.version, true) : no_queue;
   }
   if (live_.is_held) return queue_for(needed_version(), false) | held_queue_bit;
-  const bool has_work = live_.ready > 0 || live_.has_declined ||
-                        (live_.has_news && state_.phase == run_phase::running);
+  const bool has_work =
+      live_.ready > 0 || live_.has_declined || (live_.has_news && may_run_function());
   return has_work ? queue_for(needed_version(), false) : no_queue;
 }
 
@@ -388,14 +388,13 @@ encoded_outcome live_run::respond(const work_item& response) {
   const auto flags = note_child_end(
       {response.sender.type, response.sender.key, std::string(tag.name)}, marks, number);
   if (!tag.name.starts_with(tag_of(0)) && (marks & run_mark::busy) == 0) {
-    const bool is_expected =
-        end_earlier_child(backend_, tag.name) || response.name == run_result_name;
+    const bool is_expected = note_earlier_child_end(tag.name) || response.name == run_result_name;
     if (response.failure.code != error_code::ok && !is_expected) {
       report_late_failure(response.failure.message, response.name == live_child_name);
     }
     return save_if_marked();
   }
-  if (number == 0) return marks == 0 ? unchanged() : save_if_marked();
+  if (number == 0) return unchanged();
   const auto request = journal_.step(number).request;
   const auto kind = request.kind;
   if (kind != step_kind::call && kind != step_kind::child) return unchanged();
@@ -530,6 +529,7 @@ void live_run::start_child(step_number number, bool retries_child) {
 }
 
 void live_run::set_step_timer(step_number number) {
+  if (waits_for_children(journal_.step(number))) return;
   backend_.set_timer(tag_of(number), journal_.step(number).due_ms,
                      {.name = std::string(live_wake_name)}, std::string(encoded_defaults));
 }

@@ -681,6 +681,10 @@ void live_run::begin_again(const run_record& record) {
     require_rule(journal_.step(number).request.kind != step_kind::effect,
                  "the run has restarted with a pending effect");
   }
+  if (postpones_restart()) {
+    change_.has_progress = true;
+    return remove_owner();
+  }
   for (const auto number : pending) stop_step(number);
   if (backend_.supports(codec::feature::unread_reports)) report_undelivered();
   const bool stays_cancelled = journal_.cancellation().number != 0 &&

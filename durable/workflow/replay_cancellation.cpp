@@ -266,8 +266,15 @@ pass_result replay::undo_steps(pass_result ended) {
     stop_before_undoing(undo.undone);
   }
   // A child may finish a shielded step, which must not follow any undo step.
+  bool has_held_child = false;
   for (const auto& undo : undos_) {
-    if (!undo.is_own) wait(std::array{undo.undone});
+    if (undo.is_own) continue;
+    wait(std::array{undo.undone});
+    has_held_child = has_held_child || journal_.step(undo.undone).has(record_flag::held);
+  }
+  if (has_held_child) {
+    begin_undoing();
+    wait(std::array{sleep(std::chrono::milliseconds::zero(), children_wait_name)});
   }
   bool has_taken_undo = false;
   step_set asked;

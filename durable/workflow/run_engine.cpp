@@ -154,7 +154,6 @@ std::string_view run_engine::reason_to_keep_key() {
   if (has_pending(step_kind::effect) || has_earlier_effects()) {
     return "one of its effects is still pending; wait, or terminate the run";
   }
-  if (may_undo_earlier_children()) return "one of its children is still running; wait for that";
   if (!journal_.header().has(run_mark::held)) return {};
   return "its parent may still undo it; wait until that has ended";
 }
@@ -308,7 +307,8 @@ encoded_outcome run_engine::wake_finished() {
     return reason_to_keep_key().empty() ? start_next_run() : save();
   }
   // The retention may have been extended.
-  const bool is_over = retention_end_ms() <= backend_.now_ms() && !outlasts_retention();
+  const bool is_over =
+      retention_end_ms() <= backend_.now_ms() && !has_pending_work() && !header.has(run_mark::held);
   return header.is_deleted || is_over ? erase() : save();
 }
 
@@ -656,10 +656,6 @@ bool run_engine::has_pending_work() {
          });
 }
 
-bool run_engine::outlasts_retention() {
-  return journal_.header().has(run_mark::held) || has_pending_work() || may_undo_earlier_children();
-}
-
 /// Reporting removes them, so it waits for as long as `retry` may need them.
 bool run_engine::has_signals_to_report() {
   const auto& header = journal_.header();
@@ -681,7 +677,10 @@ std::optional<std::int64_t> run_engine::next_wake_ms() {
     if (header.has(run_mark::next_run)) {
       return reason_to_keep_key().empty() ? std::optional<std::int64_t>(0) : std::nullopt;
     }
-    if (retention_end_ms() <= backend_.now_ms() && outlasts_retention()) return std::nullopt;
+    if (retention_end_ms() <= backend_.now_ms() &&
+        (header.has(run_mark::held) || has_pending_work())) {
+      return std::nullopt;
+    }
     return retention_end_ms();
   }
   if (has_signals_to_admit(journal_, backend_)) return 0;
@@ -693,6 +692,7 @@ encoded_outcome run_engine::save_if_marked() {
 }
 
 encoded_outcome run_engine::save() {
+  restart_if_idle();
   settle_if_idle();
   before_saving();
   const auto wake_ms = next_wake_ms();

@@ -202,6 +202,16 @@ class run_engine {
   /// If an owned run would lose something that its parent may want undone, it is stuck or undone
   /// instead, and this returns true.
   bool refuses_restart(bool has_undo_steps);
+  /// A restart makes a strict run's work final, so it must not split the work of a child. Returns
+  /// true if it has to wait; see run_mark::awaits_children.
+  bool postpones_restart();
+  [[nodiscard]] bool may_run_function() const {
+    return state_.phase == run_phase::running && !journal_.header().has(run_mark::awaits_children);
+  }
+  /// Whether this pending step is the sleep children_wait_name, and cannot end yet.
+  [[nodiscard]] bool waits_for_children(const journal_step& step) const;
+  /// Like end_earlier_child(), but that sleep then learns of it.
+  bool note_earlier_child_end(std::string_view id);
   /// What the function has done about its work, as it ends.
   void note_undo_outcome(bool has_undone, bool has_left_work);
   /// Nullopt if the parent gets the run's result.
@@ -213,10 +223,6 @@ class run_engine {
   std::uint32_t note_child_end(const child_link& child, std::uint32_t marks, step_number number);
   /// Nothing runs in a held child any more.
   encoded_outcome note_child_settled(const child_link& child, bool is_of_this_journal);
-  /// For a held child that was unfinished or busy at a restart.
-  void keep_across_restart(const child_link& child, bool is_busy);
-  /// Such a child may complete in spite of its cancellation, so its failed owner must stay.
-  [[nodiscard]] bool may_undo_earlier_children() const;
   /// For the request of undo_child_name, which takes the place of the one that started this run.
   encoded_outcome undo_for(std::uint64_t request_id, std::string_view tag);
 
@@ -250,11 +256,12 @@ class run_engine {
   [[nodiscard]] std::int64_t retention_end_ms() const;
   /// Whether a finished run is still needed, to run a step or to report its failure.
   [[nodiscard]] bool has_pending_work();
-  [[nodiscard]] bool outlasts_retention();
   [[nodiscard]] bool has_signals_to_report();
   [[nodiscard]] std::optional<std::int64_t> next_wake_ms();
 
   // In run_ownership.cpp.
+  [[nodiscard]] bool has_running_children();
+  void restart_if_idle();
   [[nodiscard]] bool has_running_work();
   [[nodiscard]] bool has_lost_work();
   [[nodiscard]] bool may_undo_children() const;

@@ -102,12 +102,10 @@ std::uint32_t run_engine::note_child_end(const child_link& child, std::uint32_t 
   const bool has_left_work = (marks & run_mark::left_work) != 0;
   // The function may have ended, and then never sees this result.
   if (has_left_work) note_left_work();
-  const bool is_busy = (marks & run_mark::busy) != 0;
-  if (is_held && number == 0 && has_earlier_child(backend_, child.id)) {
-    keep_across_restart(child, is_busy);
-  } else if (is_busy) {
+  if ((marks & run_mark::busy) != 0) {
     if (number != 0) {
       keep_earlier_child(backend_, child, !journal_.step(number).has(record_flag::shielded));
+      review_children();  // a cancellation has come too late for it, but not for what it has left
     }
   } else if (is_held && number != 0 && may_undo_children()) {
     hold_child(backend_, journal_.header(), child);
@@ -118,29 +116,52 @@ std::uint32_t run_engine::note_child_end(const child_link& child, std::uint32_t 
          ((marks & run_mark::undone) != 0 ? record_flag::undone : 0);
 }
 
-/// A cancellation that has reached the child came too late, so undoing must send another.
-void run_engine::keep_across_restart(const child_link& child, bool is_busy) {
-  end_earlier_child(backend_, child.id);
-  if (is_busy) {
-    keep_earlier_child(backend_, child, false);
-  } else {
-    adopt_child(backend_, journal_.header(), child);
-  }
-  review_children();
-}
-
 encoded_outcome run_engine::note_child_settled(const child_link& child, bool is_of_this_journal) {
-  if (!is_of_this_journal && has_earlier_child(backend_, child.id)) {
-    keep_across_restart(child, false);
-    return save_if_marked();
-  }
-  end_earlier_child(backend_, child.id);
+  note_earlier_child_end(child.id);
   if (is_of_this_journal && may_undo_children()) {
     hold_child(backend_, journal_.header(), child);
   } else {
     send_order(child, parent_order::release);
   }
   return save_if_marked();
+}
+
+bool run_engine::note_earlier_child_end(std::string_view id) {
+  const bool was_cancelled = end_earlier_child(backend_, id);
+  const auto last = journal_.totals().steps;
+  if (stops_everything() && journal_.totals().pending.contains(last) &&
+      journal_.step(last).request.kind == step_kind::sleep) {
+    review_step(last);
+  }
+  return was_cancelled;
+}
+
+bool run_engine::waits_for_children(const journal_step& step) const {
+  return step.request.kind == step_kind::sleep && step.request.name == children_wait_name &&
+         stops_everything() && has_earlier_children(backend_);
+}
+
+bool run_engine::has_running_children() {
+  return has_pending(step_kind::child) || has_earlier_children(backend_);
+}
+
+bool run_engine::postpones_restart() {
+  if (!is_strict() || !has_running_children()) return false;
+  journal_.header().mark(run_mark::awaits_children);
+  show_error(
+      "the run restarts once its children, and theirs, have ended; detach a child that must "
+      "outlive a restart");
+  return true;
+}
+
+void run_engine::restart_if_idle() {
+  auto& header = journal_.header();
+  const bool is_running = state_.phase == run_phase::running;
+  if (!header.has(run_mark::awaits_children) || (is_running && has_running_children())) return;
+  header.mark(run_mark::awaits_children, false);
+  if (!is_running) return;
+  show_error({});
+  proceed(record_kind::result, {});
 }
 
 bool run_engine::review_other_children() {
@@ -157,18 +178,10 @@ bool run_engine::review_other_children() {
       stop_earlier_children(backend_, totals.is_terminated ? child_reach::all : cancelled, stop)) {
     return true;
   }
-  const auto release = [&](const child_link& child) { send_order(child, parent_order::release); };
-  const auto undo = [&](const child_link& child) {
-    stop(child);
-    release(child);
-  };
-  if (stops_everything() && release_adopted_children(backend_, header, undo)) return true;
-  return is_strict() &&
-         release_children(backend_, may_undo_children() ? &header : nullptr, release);
-}
-
-bool run_engine::may_undo_earlier_children() const {
-  return stops_everything() && has_earlier_children(backend_);
+  return is_strict() && release_children(backend_, may_undo_children() ? &header : nullptr,
+                                         [&](const child_link& child) {
+                                           send_order(child, parent_order::release);
+                                         });
 }
 
 /// A review that is in progress ends with them anyway.
@@ -181,8 +194,7 @@ void run_engine::review_children() {
 // ---- as an owned child -------------------------------------------------------------------------
 
 bool run_engine::has_running_work() {
-  return has_pending(step_kind::effect) || has_pending(step_kind::child) || has_earlier_effects() ||
-         has_earlier_children(backend_);
+  return has_pending(step_kind::effect) || has_earlier_effects() || has_running_children();
 }
 
 bool run_engine::has_work_to_undo() {
@@ -201,9 +213,7 @@ void run_engine::hold_for_owner() {
 
 bool run_engine::refuses_restart(bool has_undo_steps) {
   const auto& header = journal_.header();
-  if (!header.has(run_mark::owned)) return false;
-  if (!has_undo_steps && !has_held_children(backend_) && !has_pending(step_kind::child) &&
-      !has_earlier_children(backend_)) {
+  if (!header.has(run_mark::owned) || (!has_undo_steps && !has_held_children(backend_))) {
     return false;
   }
   if (journal_.cancellation().number != 0 && !header.has(run_mark::must_undo)) {

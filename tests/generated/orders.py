@@ -104,6 +104,10 @@ class Generator:
         body += self.extras()
         if self.often(0.2):
             body.insert(self.random.randint(1, len(body)), self.new("bug"))
+        if self.often(0.2):  # The order is then final, whatever happens to the next round.
+            restart = self.new("restart")
+            self.flows[restart["id"]] = [self.sleep(), *[self.new("fail")] * self.often(0.5)]
+            return [*body, restart]
         return body + [self.new("fail")] * self.often(0.2)
 
     def script(self) -> list[str]:

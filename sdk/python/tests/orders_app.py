@@ -21,9 +21,8 @@ def book(key: str, action: str) -> None:
         ledger.write(f"{key} {action} {troupe.attempt().key}\n")
 
 
-@app.workflow(signals=[Go])
+@app.workflow
 async def stock(w: troupe.Workflow) -> None:
-    await w.signal(Go)
     await w.step("reserve", book, w.key, "reserve").undo(book, w.key, "release")
 
 
@@ -44,13 +43,8 @@ async def dispatch(w: troupe.Workflow) -> None:
 
 
 @app.workflow(signals=[Go])
-async def order(w: troupe.Workflow, has_restarted: bool = False) -> None:
-    if not has_restarted:
-        w.child(stock, w.key)
-        w.restart(True)
-    # The child completes only after the restart, so this run adopts it.
-    await w.workflow(stock, w.key).signal(Go())
-    await w.workflow(stock, w.key).result()
+async def order(w: troupe.Workflow) -> None:
+    await w.child(stock, w.key)
     await w.child(payment, w.key)
     await w.child(dispatch, w.key)
     await w.signal(Go)

@@ -170,51 +170,31 @@ def test_a_completed_child_outlasts_its_retention_and_is_undone_once_in_reverse_
     assert shop.end("payment", 2 * DAY)[0] == ""
 
 
-def test_a_restart_releases_finished_children_and_keeps_those_that_run(shop: Shop) -> None:
+@pytest.mark.parametrize("late", ["parcel", "dispatch"])
+@pytest.mark.parametrize("delay, done", [(MINUTE, ["charge", "refund"]),
+                                         (3 * DAY, ["charge", "ship", "next round"])])
+def test_a_restart_waits_for_all_children_so_that_a_round_is_final_or_wholly_undone(
+        shop: Shop, late: str, delay: timedelta, done: list[str]) -> None:
     async def dispatch(w: troupe.Workflow) -> None:
         w.child(shop.job, "parcel")
 
     async def order(w: troupe.Workflow) -> None:
         await w.child(shop.job, "payment")
-        await w.child(shop.job, "dispatch")
+        w.child(shop.job, late)
         w.restart(2)
 
     async def order_again(w: troupe.Workflow) -> None:
-        await w.sleep(DAY)
-        raise troupe.StepFailed("over")
+        await w.step("next round", shop.note, "next round")
+        await w.signal(Say)
 
     shop.start(retention=DAY / 2, order=order, order_again=order_again, payment=shop.pay,
                dispatch=dispatch, parcel=shop.ship_later)
-    assert [shop.end(key, DAY)[0] for key in ("order", "payment", "dispatch")] == ["failed", "", ""]
-    assert shop.done == ["charge"]
-
-
-@pytest.mark.parametrize("lifetime", [MINUTE, 3 * DAY])
-def test_a_child_that_completes_after_a_restart_is_undone_with_its_parent(
-        shop: Shop, lifetime: timedelta) -> None:
-    async def parcel(w: troupe.Workflow) -> None:
-        with w.shielded():
-            await w.sleep(2 * DAY)
-            await shop.step(w, "ship", "recall")
-
-    async def dispatch(w: troupe.Workflow) -> None:
-        await w.sleep(MINUTE / 2)
-        w.child(shop.job, "second")
-
-    async def order(w: troupe.Workflow) -> None:
-        w.child(shop.job, "first")
-        w.child(shop.job, "dispatch")
-        w.restart(2)
-
-    async def order_again(w: troupe.Workflow) -> None:
-        await w.sleep(lifetime)
-        raise troupe.StepFailed("over")
-
-    shop.start(retention=DAY / 2, order=order, order_again=order_again, dispatch=dispatch,
-               first=parcel, second=parcel)
-    shop.sim.advance(5 * DAY)
-    assert sorted(shop.done) == ["recall", "recall", "ship", "ship"]
-    assert {shop.end(key)[0] for key in ("order", "dispatch", "first", "second")} == {""}
+    assert shop.end(after=delay)[1].startswith("the run restarts once") == (delay == MINUTE)
+    shop.run("order").cancel()
+    assert shop.end() == (*UNDONE[:2], "refund" in done)
+    shop.sim.advance(3 * DAY)
+    assert {shop.end(key)[0] for key in ("order", "payment", "dispatch", "parcel")} == {""}
+    assert shop.done == done
 
 
 def test_a_failure_ends_the_retries_of_effects_without_undo_steps(shop: Shop) -> None:
@@ -251,6 +231,14 @@ def test_an_uncaught_deadline_undoes_no_strict_run_until_it_is_cancelled(
         shop.run("order").cancel()
         assert shop.end() == UNDONE
     assert shop.done == ["charge", "refund"]
+
+
+def test_a_deadline_that_ends_an_unawaited_task_makes_the_run_stuck(shop: Shop) -> None:
+    async def order(w: troupe.Workflow) -> None:
+        await asyncio.wait([asyncio.create_task(w.signal(Say).within(MINUTE))])
+
+    shop.start(order=order)
+    assert shop.end()[0] == "stuck"
 
 
 @pytest.mark.parametrize("is_paused", [False, True])
@@ -407,18 +395,22 @@ def test_a_run_whose_only_step_was_rejected_is_not_undone_and_can_be_retried(sho
     assert (shop.end()[0], shop.done) == ("completed", ["charge"])
 
 
-def test_undoing_begins_only_after_a_shielded_child_has_ended(shop: Shop) -> None:
+@pytest.mark.parametrize("first", ["parcel", "dispatch"])
+def test_undoing_begins_only_after_a_shielded_descendant_has_ended(shop: Shop, first: str) -> None:
+    async def dispatch(w: troupe.Workflow) -> None:
+        w.child(shop.job, "parcel")
+
     async def parcel(w: troupe.Workflow) -> None:
         with w.shielded():
             await shop.ship_later(w)
 
     async def order(w: troupe.Workflow) -> None:
-        w.child(shop.job, "parcel")
+        w.child(shop.job, first)
         await shop.pay(w)
         await w.sleep(MINUTE / 2)
         raise troupe.StepFailed("fraud")
 
-    shop.start(order=order, parcel=parcel)
+    shop.start(order=order, dispatch=dispatch, parcel=parcel)
     assert (shop.end(after=3 * DAY)[0], shop.done) == ("failed", ["charge", "ship", "refund"])
 
 

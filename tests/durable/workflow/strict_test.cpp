@@ -214,10 +214,14 @@ TEST_CASE("the undo step of a rejected step neither holds a child nor makes a ru
 }
 
 TEST_CASE("no undo step begins before all cancelled children have ended") {
-  const auto body = [](workflow& w, const job& input) -> std::string {
-    if (!input.text.empty()) return w.shielded([&] { return ship_in_two_days(w); });
-    static_cast<void>(w.child<scripted>("parcel", job{"parcel"}));
+  const std::string first = GENERATE("parcel", "dispatch");
+  const auto body = [first](workflow& w, const job& input) -> std::string {
+    if (input.text == "parcel") return w.shielded([&] { return ship_in_two_days(w); });
+    const auto next = input.text.empty() ? first : "parcel";
+    static_cast<void>(w.child<scripted>(next, job{next}));
+    if (input.text == "dispatch") return "dispatched";
     take_payment(w);
+    w.sleep(1min).get();
     throw step_failed("returned");
   };
   scripted_cluster c(body, ruled_app(), at_level(7));
@@ -244,39 +248,34 @@ TEST_CASE("a child cannot restart while it has something to undo") {
   CHECK(c.echoes() == "charge refund ");
 }
 
-TEST_CASE("a restart makes only those children final that have completed before it") {
-  const bool fails = GENERATE(true, false);
-  const std::string late = GENERATE("plain", "shielded", "through a child");
-  // The parent ends after the late child, or more than its retention before it.
-  const auto lifetime = GENERATE(1h, 72h);
-  CAPTURE(fails, late, lifetime.count());
-  const auto body = [=](workflow& w, const job& input) -> std::string {
-    const auto ship = [&] {
-      w.sleep(48h).get();
-      return w.effect(echo{"ship"}).undo(echo{"recall"}).get();
-    };
+TEST_CASE("a restart waits for all children, so a round is either final or wholly undone") {
+  const bool is_direct = GENERATE(true, false);
+  const auto cancelled_after = GENERATE(1h, 49h);
+  const auto body = [is_direct](workflow& w, const job& input) -> std::string {
     if (input.text == "pay") return take_payment(w);
-    if (input.text == "plain") return ship();
-    if (input.text == "shielded") return w.shielded(ship);
-    if (input.text == "through a child") {
-      static_cast<void>(w.child<scripted>("parcel", job{"shielded"}));
+    if (input.text == "parcel") return ship_in_two_days(w);
+    if (input.text == "dispatch") {
+      static_cast<void>(w.child<scripted>("parcel", job{"parcel"}));
       return "dispatched";
     }
-    if (input.text.empty()) {
-      w.child<scripted>("pay", job{"pay"}).get();
-      static_cast<void>(w.child<scripted>("late", job{late}));
-      w.restart(job{"again"});
+    if (input.text == "again") {
+      w.effect(echo{"next round"}).get();
+      return ship_in_two_days(w);
     }
-    w.sleep(lifetime).get();
-    if (fails) throw step_failed("over");
-    return "done";
+    w.child<scripted>("pay", job{"pay"}).get();
+    const auto late = w.child<scripted>("late", job{is_direct ? "parcel" : "dispatch"});
+    if (!is_direct) late.get();
+    w.restart(job{"again"});
   };
   scripted_cluster c(body, ruled_app(), at_level(7));
   c.send(job{});
-  c.sim.run_for(73h);
-  const bool is_stopped = late == "plain" && lifetime == 1h;
-  CHECK(c.echoes() == (!fails ? "charge ship " : is_stopped ? "charge " : "charge ship recall "));
-  c.sim.run_for(50h);
+  c.sim.run_for(cancelled_after);
+  const bool has_restarted = cancelled_after > 48h;
+  CHECK(c.status().error.starts_with("the run restarts once") != has_restarted);
+  c.send(workflow::cancel{});
+  CHECK(c.end() == strictly_undone);
+  c.sim.run_for(72h);
+  CHECK(c.echoes() == (has_restarted ? "charge ship next round " : "charge refund "));
   for (const auto* key : {"r", "pay", "late", "parcel"}) CHECK(c.status(key).phase.empty());
 }
 

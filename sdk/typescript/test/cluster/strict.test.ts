@@ -169,17 +169,37 @@ void test("a run whose only step was rejected is not undone", async (t) => {
   assert.deepEqual(await end(), ["failed", "declined", false]);
 });
 
-void test("undoing begins only after a shielded child has ended", async (t) => {
-  const { end } = await start(t, {
-    async order(w) {
-      void w.child(Job, "parcel", {});
-      await pay(w);
-      await w.sleep(MINUTE_MS / 2);
-      throw new Reject("fraud");
-    },
-    parcel: async (w) => await w.shielded(() => shipLater(w)),
+for (const first of ["parcel", "dispatch"]) {
+  void test(`undoing begins only after a shielded step below a ${first} has ended`, async (t) => {
+    const { end } = await start(t, {
+      async order(w) {
+        void w.child(Job, first, {});
+        await pay(w);
+        await w.sleep(MINUTE_MS / 2);
+        throw new Reject("fraud");
+      },
+      async dispatch(w) {
+        void w.child(Job, "parcel", {});
+        await w.sleep(1);
+      },
+      parcel: async (w) => await w.shielded(() => shipLater(w)),
+    });
+    assert.deepEqual([(await end(3 * DAY_MS))[0], done], ["failed", ["charge", "ship", "refund"]]);
   });
-  assert.deepEqual([(await end(3 * DAY_MS))[0], done], ["failed", ["charge", "ship", "refund"]]);
+}
+
+void test("a restart waits for a child, and a cancellation then undoes the round", async (t) => {
+  const { run, end } = await start(t, {
+    async order(w) {
+      await pay(w);
+      void w.child(Job, "parcel", {});
+      return w.restart({});
+    },
+    parcel: shipLater,
+  });
+  assert.match((await end()).join(), /^running,the run restarts once/);
+  await run.cancel();
+  assert.deepEqual([(await end(3 * DAY_MS))[0], done], ["failed", ["charge", "refund"]]);
 });
 
 for (const [state, sleepMs] of [["completed", 1], ["running", DAY_MS]] as const) {

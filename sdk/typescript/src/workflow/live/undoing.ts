@@ -5,9 +5,12 @@ import { RunCancelled } from "../../errors.js";
 import { shorten } from "../../values/json.js";
 import type { Ending, Execution } from "./execution.js";
 import { NAMED_STEPS_MAX } from "./journal.js";
-import { planUndoOfChild } from "./plans.js";
+import { planSleep, planUndoOfChild } from "./plans.js";
 import { repairOf } from "./repairs.js";
 import type { LiveStep, Plan } from "./step.js";
+
+/** The engine ends this sleep once nothing runs in the held children. */
+const CHILDREN_WAIT = "children";
 
 interface Undo {
   undone: LiveStep;
@@ -70,6 +73,7 @@ export class Undoing {
   #unfinished: LiveStep[] = [];
   /** The children that were not fully undone. */
   readonly #left = new Set<LiveStep>();
+  #hasAwaitedHeld = false;
   #hasUndone = false;
   #isRejected = false;
 
@@ -139,6 +143,7 @@ export class Undoing {
         if (this.#unfinished.at(-1)?.watch) return undefined;
         this.#unfinished.pop();
       }
+      if (this.#isFailing && this.#awaitsHeldChildren()) continue;
       const next = this.#due.at(-1);
       if (!next && this.#turnsToUndoing()) continue;
       if (!next) return this.#finalEnding();
@@ -193,6 +198,15 @@ export class Undoing {
     const isCancelled = this.#isExposed && this.#execution.isCancelledByNow();
     if (isCancelled) this.undo(cancelledEnding());
     return isCancelled;
+  }
+
+  /** Returns whether it has started the step that waits for what they have left running. */
+  #awaitsHeldChildren(): boolean {
+    if (this.#hasAwaitedHeld) return false;
+    this.#hasAwaitedHeld = true;
+    if (!this.#due.some(({ undone }) => undone.entry?.outcome?.held)) return false;
+    this.#start(planSleep(0, CHILDREN_WAIT));
+    return true;
   }
 
   /** Returns whether it has started the step that undoes a held child. */

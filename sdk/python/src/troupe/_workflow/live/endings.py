@@ -7,8 +7,8 @@ from ..._errors import Reject, RunCancelled, StepFailed, StepTimeout, StepUncert
 from .steps import LiveStep
 
 
-DEADLINE_ADVICE = ("a deadline has passed, and time never starts an undo; catch the exception and "
-                   "raise StepFailed to undo the run, or cancel the run")
+DEADLINE_ADVICE = ("a deadline has passed, and time never starts an undo; cancel the run, or "
+                   "deploy code that catches this exception and then resume it")
 
 
 def is_deadline(error: BaseException) -> bool:

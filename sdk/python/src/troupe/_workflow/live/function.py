@@ -277,7 +277,8 @@ class Function:
         if not task._log_traceback:  # Something has read its exception.
             return
         for error in leaves(getattr(task, "_exception")):
-            if not self._endings.is_outcome(error):
+            if not self._endings.is_outcome(error) or (
+                    self._journal.is_strict and self._endings.is_uncaught_deadline(error)):
                 self.crash(error)
             elif not isinstance(error, RunCancelled):
                 self.log("a task has ended with %s", (describe(error),))

@@ -1,6 +1,7 @@
 """The undo and cleanup steps that a function has registered, and the order in which they run."""
 
 from collections.abc import Callable, Sequence
+from datetime import timedelta
 from functools import partial
 from typing import Any, NamedTuple, Protocol
 
@@ -14,6 +15,8 @@ from .executions import Plan, key_of
 from .journal import Record
 from .steps import CANCELLED, LiveStep
 
+CHILDREN_WAIT = "children"  # The engine ends this sleep once nothing runs in the held children.
+
 
 class Owner(Protocol):
     """What undoing needs from the function."""
@@ -22,6 +25,7 @@ class Owner(Protocol):
 
     def wait(self, steps: Sequence[LiveStep[Any]], is_race: bool = False) -> Any: ...
     def start(self, record: Record, result: Codec) -> LiveStep[Any]: ...
+    def sleep(self, name: str, until: timedelta) -> LiveStep[None]: ...
     def start_command(self, command: Command, record: Record) -> LiveStep[Any]: ...
     def skips_undo(self, child: LiveStep[Any]) -> bool: ...
     def plan_undo(self, record: Record, effect: Effect, result: Codec) -> Plan: ...
@@ -108,6 +112,8 @@ async def after_failure(function: Owner, undos: list[Undo], end: Record,
     for each in undos:
         if each.start is None:  # A shielded child must not ship after the refund.
             await function.wait([each.step])
+    if any(each.step._reports("held") for each in undos):
+        await take(partial(function.sleep, CHILDREN_WAIT, timedelta(0)))
     asked: dict[LiveStep[Any], bool] = {}  # Held children, and whether they had steps to undo.
     left: dict[LiveStep[Any], None] = {}  # The children that have left work.
     for step, start, is_cleanup in reversed(undos):
