@@ -5,6 +5,7 @@ import { closeDialogs } from "./dialog.js";
 import { formatExact } from "./exact_json.js";
 import { health } from "./health.js";
 import { chooseOtherLanguage, locale, t } from "./language.js";
+import { findOtherNodes, lostNodeNotice } from "./lost_node.js";
 import { loadModules, modules } from "./modules.js";
 import { knownKinds } from "./overview.js";
 import { button, h, nodesOf, notice, replace, tag } from "./page.js";
@@ -34,7 +35,7 @@ import { session } from "./session.js";
 
 /**
  * @typedef {import("./page.js").Page & {asked: number, shown: string, timer: number, region:
- * HTMLElement, at: string | null, loaded?: {data: any}}} Open
+ * HTMLElement, at: string | null, loaded?: {data: any, timeMs: number}}} Open
  */
 
 const REFRESH_MS = 2000;
@@ -119,6 +120,7 @@ const isListed = (section) =>
 
 const main = h("main", { id: "main", tabindex: "-1" });
 const indicator = h("span", { class: "indicator", role: "status", "aria-live": "polite" });
+const lostNode = h("div", { class: "lost-node" });
 const summary = h("div");
 const findings = h("section", { class: "findings", "aria-label": t("findings") });
 const secondaryFindings = h("section", { class: "findings secondary" });
@@ -144,6 +146,10 @@ function showIndicator() {
 function noteResponse(responds) {
   isLost = !responds;
   showIndicator();
+  const outdated = isLost && current?.loaded;
+  if (!outdated) lostNode.replaceChildren();
+  else if (!lostNode.hasChildNodes()) replace(lostNode, lostNodeNotice(outdated.timeMs));
+  main.classList.toggle("outdated", Boolean(outdated));
 }
 
 function showFindings() {
@@ -198,7 +204,7 @@ async function refresh(page) {
     if (knownKinds.size > kindsBefore) showFindings();
     if (isOver()) return;
     noteResponse(true);
-    page.loaded = { data };
+    page.loaded = { data, timeMs: Date.now() };
     render(page);
   } catch (failure) {
     const resharding = page.app && (await reshardingBehind(page.app, failure));
@@ -248,7 +254,7 @@ function open() {
   showNavigation(section, namespace);
   main.replaceChildren(...nodesOf(page.frame(page.region)));
   if (!page.region.isConnected) main.append(page.region);
-  main.querySelector(".titled, h1")?.after(summary, findings);
+  main.querySelector(".titled, h1")?.after(lostNode, summary, findings);
   main.append(secondaryFindings);
   showFindings();
   refresh(page);
@@ -416,11 +422,13 @@ session.watch(async () => {
   health.restart();
   showUser();
   showNamespaces();
+  findOtherNodes();
   await findApps();
   open();
 });
 health.restart();
 showUser();
+findOtherNodes();
 await findApps();
 open();
 await showNamespaces();

@@ -120,6 +120,16 @@ class ConsoleFailoverTest(ConsoleCase):
         browser.wait_text("main", label("group.viewNoLeader", "chinese", source=new.id))
         self.screenshot("group-no-quorum-chinese")
 
+    def test_a_page_whose_node_is_killed_says_so_and_links_to_the_others(self) -> None:
+        leader, own, other = self.begin()
+        own.kill()
+        self.browser.wait_text(".lost-node", label("live.others"))
+        self.screenshot("lost-node")
+        self.assertNotIn(label("node", id=own.id), self.browser.text(".lost-node"))
+        self.browser.click(".lost-node a", label("node", id=other.id))
+        self.wait_members({leader: LEADS, own: IS_DOWN, other: FOLLOWS})
+        self.assertEqual(self.browser.text(".lost-node"), "")
+
     def test_the_pause_after_a_leader_hangs_includes_the_election_timeout(self) -> None:
         old, *others = self.begin("--quiesce-after-ms", "0")
         old.pause()

@@ -56,6 +56,8 @@ export const chinese = {
   "page.of": "第 {page} 页，共 {last} 页，合计 {total} 条",
 
   "live.lost": "无响应",
+  "live.outdated": "提供此页面的节点没有响应。页面显示的是 {time} 时的状态。",
+  "live.others": "在其他节点上打开：",
   "health.warning": "警告",
   "health.critical": "严重",
   findings: "健康检查结果",
@@ -679,7 +681,7 @@ export const chinese = {
   "failover.paused": "写入已中断",
   "failover.leaderless": "{count} 个组没有 Leader",
   "failover.pause": "写入中断了 {pause}",
-  "failover.pauseWhy": "这是它领导的各组中最长的一次",
+  "failover.pauseWhy": "计算到它领导的各组中最后一次选举为止",
   "failover.rebuilt": "已重建副本：{count} / {all}",
   "failover.waiting": "正在等待调度器",
   "failover.delayed": "将在副本调度的修复延迟之后开始",

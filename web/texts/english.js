@@ -55,6 +55,8 @@ export const english = {
   "page.of": "page {page} of {last}, {total} total",
 
   "live.lost": "no response",
+  "live.outdated": "The node that serves this page does not respond. The page shows the state at {time}.",
+  "live.others": "Open it on another node:",
   "health.warning": "warning",
   "health.critical": "critical",
   findings: "Health findings",
@@ -678,7 +680,7 @@ export const english = {
   "failover.paused": "Writes are paused",
   "failover.leaderless": "groups without a leader: {count}",
   "failover.pause": "Writes paused for {pause}",
-  "failover.pauseWhy": "at most, in the groups that it led",
+  "failover.pauseWhy": "until the last election in the groups that it led",
   "failover.rebuilt": "Replicas rebuilt: {count} of {all}",
   "failover.waiting": "waiting for the planner",
   "failover.delayed": "starts after placement's repair delay",
