@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
 project(starter LANGUAGES CXX)
-find_package(troupe 0.5 REQUIRED COMPONENTS server_core)
+find_package(troupe 0.6 REQUIRED COMPONENTS server_core)
 add_executable(starter main.cpp)
 target_link_libraries(starter PRIVATE troupe::server_core)
 

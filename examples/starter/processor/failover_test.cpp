@@ -11,13 +11,16 @@ using troupe::testing::processes;
 
 namespace {
 
-/// In a session, a command is applied once even if its leader dies.
+/// In a session, a command is applied once even if its leader dies. A rejection is a result too.
 std::string call(processes& cluster, const std::string& group, const std::string& command) {
   const auto session = cluster.await(troupe::session::open(cluster.group(group)));
   expect(group + " opens a session", session.has_value());
   const auto reply = cluster.await(session->propose(command, {.timeout = 1min}));
-  expect(group + " accepts " + command, reply.has_value());
-  return std::string(reply->data.view());
+  if (reply) return std::string(reply->data.view());
+  const auto& error = reply.error();
+  expect(group + " applies " + command + ", but: " + error.message,
+         error.code == troupe::error_code::refused);
+  return "refused: " + error.message;
 }
 
 std::string query(processes& cluster, const std::string& group) {
@@ -29,6 +32,7 @@ std::string query(processes& cluster, const std::string& group) {
 void tickets_survive_the_loss_of_their_leader(const std::string& server) {
   processes cluster(server, "tickets");
   expect("Ada gets ticket 1", call(cluster, "tickets", "Ada") == "1");
+  expect("a ticket needs a name", call(cluster, "tickets", "") == "refused: expected a name");
 
   cluster.kill(cluster.leader("tickets"));
 
@@ -43,7 +47,7 @@ void tenants_are_repaired_after_the_loss_of_a_node(const std::string& server) {
   for (const std::string tenant : tenants) {
     const auto created = cluster.await(cluster.catalog().create_group(tenant));
     expect(tenant + " is created", created.code == troupe::error_code::ok);
-    call(cluster, tenant, "note of " + tenant);
+    expect(tenant + " takes a note", call(cluster, tenant, "note of " + tenant) == "1");
   }
 
   const int lost = cluster.leader("tenant:acme");

@@ -5,6 +5,7 @@
 #include "tickets.hpp"
 
 int main(int argc, char** argv) {
+  // The built-in group nacos_config remains, because it also stores the accounts.
   troupe::server server(troupe::without_nacos);
   // A text form lets troupectl and the console call a group.
   server.add("tickets", add_tickets, troupe::text_form{.help = "a customer's name"});
