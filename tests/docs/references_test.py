@@ -89,13 +89,18 @@ class ReferencesTest(unittest.TestCase):
 
 class VocabularyTest(unittest.TestCase):
     def test_a_listed_word_is_found_with_its_line_even_across_lines(self):
-        found = vocabulary.findings("Fine.\nWhoever asks is lost for\ngood.")
+        found = vocabulary.findings("Fine.\nWhoever asks is lost for\ngood.",
+                                    vocabulary.REPLACEMENTS)
         self.assertEqual([(line, word) for line, word, _ in found],
-                         [(2, "Whoever"), (2, "for\ngood")])
+                         [(2, "Whoever"), (2, "for good")])
 
     def test_code_link_targets_and_parts_of_words_pass(self):
         text = "The `roster` [file](#roster), this recommends\n```\nnobody\n```\n"
-        self.assertEqual(list(vocabulary.findings(text)), [])
+        self.assertEqual(list(vocabulary.findings(text, vocabulary.REPLACEMENTS)), [])
+
+    def test_a_level_number_is_found_in_prose_but_not_in_code(self):
+        found = vocabulary.findings("From level 5, use `--level-max 5`.", vocabulary.LEVELS)
+        self.assertEqual([word for _, word, _ in found], ["level 5"])
 
 
 if __name__ == "__main__":
