@@ -228,6 +228,10 @@ encoded_outcome run_engine::cancel() {
                       state_.phase == run_phase::stuck && can_undo();
   if (journal_.cancellation().number == 0) {
     journal_.append({.kind = record_kind::cancellation, .time_ms = backend_.now_ms()});
+    if (journal_.header().has(run_mark::awaits_children)) {  // the function must decide again
+      journal_.header().mark(run_mark::awaits_children, false);
+      show_error({});
+    }
     review_steps();
     proceed(record_kind::cancellation, {});
   } else if (!undoes) {

@@ -197,6 +197,19 @@ def test_a_restart_waits_for_all_children_so_that_a_round_is_final_or_wholly_und
     assert shop.done == done
 
 
+def test_a_cancellation_undoes_a_round_although_its_restart_awaits_a_shielded_child(
+        shop: Shop) -> None:
+    async def order(w: troupe.Workflow) -> None:
+        with w.shielded():
+            w.child(shop.job, "parcel")
+        await shop.pay(w)
+        w.restart(2)
+
+    shop.start(order=order, parcel=shop.ship_later)
+    shop.run("order").cancel()
+    assert (shop.end(after=3 * DAY), shop.done) == (UNDONE, ["charge", "refund"])
+
+
 def test_a_failure_ends_the_retries_of_effects_without_undo_steps(shop: Shop) -> None:
     async def order(w: troupe.Workflow) -> None:
         await shop.pay(w)

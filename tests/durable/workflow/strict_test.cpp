@@ -279,6 +279,21 @@ TEST_CASE("a restart waits for all children, so a round is either final or wholl
   for (const auto* key : {"r", "pay", "late", "parcel"}) CHECK(c.status(key).phase.empty());
 }
 
+TEST_CASE("a cancellation undoes a round at once although its restart awaits a shielded child") {
+  const auto body = [](workflow& w, const job& input) -> std::string {
+    if (!input.text.empty()) return ship_in_two_days(w);
+    static_cast<void>(w.shielded([&] { return w.child<scripted>("parcel", job{"parcel"}); }));
+    take_payment(w);
+    w.restart(job{"again"});
+  };
+  scripted_cluster c(body, ruled_app(), at_level(7));
+  c.send(job{});
+  c.sim.run_for(1h);
+  c.send(workflow::cancel{});
+  c.sim.run_for(72h);
+  CHECK(c.echoes() == "charge refund ");
+}
+
 TEST_CASE("a late cancellation fails a run only if its completed child has something to undo") {
   const bool has_undo = GENERATE(true, false);
   const auto body = [has_undo](workflow& w, const job& input) -> std::string {

@@ -191,8 +191,11 @@ for (const first of ["parcel", "dispatch"]) {
 void test("a restart waits for a child, and a cancellation then undoes the round", async (t) => {
   const { run, end } = await start(t, {
     async order(w) {
+      await w.shielded(async () => {
+        void w.child(Job, "parcel", {});
+        await w.sleep(1);
+      });
       await pay(w);
-      void w.child(Job, "parcel", {});
       return w.restart({});
     },
     parcel: shipLater,
