@@ -153,7 +153,7 @@ def account_of(h: History, order: str) -> Account:
                     account.charges.add(each.key)
                 case "refund":
                     account.refunds.add(each.key)
-                case "ship":
+                case "ship" if each.step not in account.shipments:
                     account.shipments.add(each.step)
                     account.has_shipped_late |= bool(account.refunds)
                 case "recall":
