@@ -32,8 +32,8 @@ async def booking(w: troupe.Workflow, guest: str, cents: int) -> str:
     for what in (f"flight for {guest}", f"hotel for {guest}"):
         await w.step("reserve", agency, "reserve", what).undo(agency, "release", what)
     if cents > 100_000:
-        first, decision = await w.race(person=w.signal(Approve), late=w.sleep(timedelta(hours=48)))
-        if first == "late" or not decision.ok:
+        _, decision = await w.race(person=w.signal(Approve), late=w.sleep(timedelta(hours=48)))
+        if decision is None or not decision.ok:
             raise troupe.StepFailed("not approved")
     bill = f"{cents} from {guest}"
     await w.step("charge", agency, "charge", bill).undo(agency, "refund", bill)
