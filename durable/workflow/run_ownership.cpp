@@ -269,8 +269,8 @@ encoded_outcome run_engine::obey(parent_order order) {
     return save();
   }
   if (is_unfinished()) return cancel();
-  if (!is_held || !has_work_to_undo()) return unchanged();
-  journal_.header().mark(run_mark::busy);  // so that its owner learns of its next end
+  // With nothing to stop, it is undone only when its parent asks, at its place in the order.
+  if (!journal_.header().has(run_mark::busy) || !has_work_to_undo()) return unchanged();
   demand_undo();
   return save();
 }

@@ -210,6 +210,26 @@ def test_a_cancellation_undoes_a_round_although_its_restart_awaits_a_shielded_ch
     assert (shop.end(after=3 * DAY), shop.done) == (UNDONE, ["charge", "refund"])
 
 
+def test_a_cancellation_that_reaches_a_completed_child_keeps_the_reverse_order(shop: Shop) -> None:
+    async def payment(w: troupe.Workflow) -> None:
+        with w.shielded():
+            await w.sleep(DAY)
+            await shop.pay(w)
+
+    async def order(w: troupe.Workflow) -> None:
+        await w.child(shop.job, "payment")
+        with w.shielded():
+            await w.sleep(DAY)
+            await shop.step(w, "ship", "recall")
+
+    shop.start(order=order, payment=payment)
+    shop.run("order").cancel()
+    for route in ["pause-actor", "resume-actor"]:  # Resuming repeats the cancellation.
+        assert shop.operate(route)["status"] == 200
+        shop.sim.advance(2 * DAY)
+    assert (shop.end(), shop.done) == (UNDONE, ["charge", "ship", "recall", "refund"])
+
+
 def test_a_failure_ends_the_retries_of_effects_without_undo_steps(shop: Shop) -> None:
     async def order(w: troupe.Workflow) -> None:
         await shop.pay(w)
