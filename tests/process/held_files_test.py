@@ -44,6 +44,13 @@ def is_held(operation):
     return (operation.thread, operation.name) != ("rocksdb:high", "stat")
 
 
+def is_held_while_installing(operation):
+    """If a table spans the snapshot's keys, RocksDB reads it under its mutex to choose a level.
+    Other groups do wait for that read; see "Snapshots" in docs/internals/architecture.md."""
+    is_table_read = operation.name == "pread" and operation.path.startswith("state")
+    return is_held(operation) and not (operation.thread == "snapshotter" and is_table_read)
+
+
 def ask(node, *request):
     with contextlib.closing(node.client()) as client:
         return client.request(*request)
@@ -188,7 +195,7 @@ class HeldFilesTest(unittest.TestCase):
             export.enter_context(file_gate.Gate(leader, lambda one: one.path.startswith(OUTGOING)))
             behind.start()
             self.write(behind, write_config)
-            with file_gate.Gate(behind, is_held) as gate:
+            with file_gate.Gate(behind, is_held_while_installing) as gate:
                 export.close()
                 gate.step_until(lambda: has_deleted(gate, INCOMING) and behind.is_ready(),
                                 self.applies(behind, write_config))
