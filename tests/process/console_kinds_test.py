@@ -197,6 +197,11 @@ class MapTest(KindCase):
         wait_until(lambda: browser.text(".holder .replica").split() == ["tenant:0007"] * 3,
                    "the replicas of one group")
         self.assertEqual(browser.text(".holder .replica.leads"), "tenant:0007")
+        wait_until(lambda: lost.id in self.node.get_json(OVERVIEW + "?contains=kv")["groups"][0]
+                   .get("learners", []), "the lost node is a learner of kv")
+        self.go("map?name=kv")
+        wait_until(lambda: browser.text(".holder .replica").split() == ["kv"] * 5, "the replicas")
+        self.assertEqual(browser.text(f"[data-node='{lost.id}'] .replica.fails"), "kv")
 
         self.go("nodes")
         rows = wait_until(lambda: self.rows("nodes"), "the nodes")

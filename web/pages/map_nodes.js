@@ -23,15 +23,17 @@ const SQUARES_MAX = 320;
 /**
  * Undefined if the node has no replica of the group.
  * @param {GroupRow} group
- * @param {number} id
+ * @param {NodeShare} node
  * @returns {Role | undefined}
  */
-function roleIn(group, id) {
+function roleIn(group, { id, state }) {
   if (group.out_of_service?.includes(id)) return "fails";
   if (group.leaving?.includes(id)) return "leaves";
   if (group.arriving?.includes(id)) return "arrives";
   if (group.leader === id) return "leads";
-  return group.voters.includes(id) || group.learners?.includes(id) ? "follows" : undefined;
+  if (!group.voters.includes(id) && !group.learners?.includes(id)) return undefined;
+  // Learners are never listed as out of service, because a group is whole without them.
+  return state === "down" ? "fails" : "follows";
 }
 
 /**
@@ -120,7 +122,7 @@ export class NodeMap {
     const cardOf = (node) => {
       const gain = gainOf(node);
       const replicas = named
-        ? this.#names(node.id, named)
+        ? this.#names(node, named)
         : this.#squares(node.id, squaresOf(node, gain.replicas, scale));
       return nodeCard(node, gain, replicas);
     };
@@ -158,15 +160,15 @@ export class NodeMap {
   }
 
   /**
-   * @param {number} id
+   * @param {NodeShare} node
    * @param {GroupRow[]} groups
    */
-  #names(id, groups) {
+  #names(node, groups) {
     /** @param {GroupRow} group */
     const chip = (group) => {
-      const role = roleIn(group, id);
+      const role = roleIn(group, node);
       if (!role) return null;
-      const key = `${id} ${group.name}`;
+      const key = `${node.id} ${group.name}`;
       const properties = {
         class: `replica ${this.#classOf(key, role)}`,
         href: linkTo("group", [group.name]),
