@@ -74,7 +74,7 @@ wait_for_orders() {
 kill_leader() {
   local report
   local pattern='^killed node ([0-9]+)[^;]*: (node [0-9]+ is the new leader)[^0-9]*([0-9]+) ms'
-  report=$(disturb kill "leader:$DEMO_GROUP") || die "$report"
+  report=$(disturb kill "leader:$DEMO_GROUP" 2>&1) || die "$report"
   [[ $report =~ $pattern ]] || die "$report"
   KILLED=${BASH_REMATCH[1]}
   step "kill -9 node $KILLED, the leader of $DEMO_GROUP"

@@ -161,6 +161,16 @@ class LocalTest(unittest.TestCase):
         self.assertIn(healed["groups"]["kv"]["leader"], (1, 2, 3))
         self.assertEqual(self.command("kv", "get", "hello"), "world")
 
+    def test_a_lasting_fault_names_the_command_that_undoes_it(self) -> None:
+        self.start()
+        remedy = f"local heal --http-port {self.http}"
+        for fault in ("kill", "pause", "isolate"):
+            self.assertEqual(self.ctl("local", fault, "3").stderr.decode(),
+                             f"to bring the node back: troupectl {remedy}\n")
+            self.assertEqual(self.command(*remedy.split()).splitlines()[0], "healed the cluster")
+        self.assertEqual(self.ctl("local", "restart", "3").stderr, b"")
+        self.assertEqual(self.ctl("--output", "json", "local", "kill", "3").stderr, b"")
+
     def test_restart_and_resume_report_that_a_node_is_still_isolated(self) -> None:
         self.start()
         self.disturb("isolate", "1")

@@ -1,9 +1,11 @@
 // troupectl local: the arguments of the commands that run and disturb a cluster on this machine.
 #include <algorithm>
 #include <array>
+#include <iostream>
 #include <random>
 
 #include "apps/ctl/commands.hpp"
+#include "apps/ctl/local/advice.hpp"
 #include "apps/ctl/local/chaos.hpp"
 #include "apps/ctl/local/faults.hpp"
 #include "apps/ctl/local/launcher.hpp"
@@ -58,9 +60,17 @@ outcome run_local(session& s, const local_arguments& given) {
   const auto launcher = local::find_launcher(names);
   if (!launcher) return raft::unexpected(missing_launcher(s, names));
   const auto& action = chosen.front()->get_name();
-  if (action != "chaos") return local::fault_injector(s, *launcher).apply(action, given.node);
-  return local::run_chaos(s, *launcher, std::chrono::seconds(given.seconds),
-                          given.seed.value_or(std::random_device()()));
+  if (action == "chaos") {
+    return local::run_chaos(s, *launcher, std::chrono::seconds(given.seconds),
+                            given.seed.value_or(std::random_device()()));
+  }
+  auto done = local::fault_injector(s, *launcher).apply(action, given.node);
+  const bool lasts = action == "kill" || action == "pause" || action == "isolate";
+  if (!done || !lasts || s.output == output_format::json) return done;
+  if (const auto nodes = local::send_command(*launcher, "status")) {
+    std::cerr << "to bring the node back: " << local::command_line(*nodes, "heal") << '\n';
+  }
+  return done;
 }
 
 std::string check_local_node(const std::string& text) {
