@@ -30,9 +30,10 @@ def worker(systems: Systems, language: str, loads: Mapping[str, Load], release: 
                 warmups=JIT_WARMUPS if language == "TypeScript" else 1)
 
 
-def restates(systems: Systems, loads: Mapping[str, Load]) -> list[Side]:
-    return [Side(systems.restate(count), named(f"Restate ({name})", loads), PausedRestate.turn,
-                 JIT_WARMUPS) for name, count in PARTITIONS.items()]
+def restates(systems: Systems, loads: dict[str, Load], **with_one_partition: Load) -> list[Side]:
+    return [Side(systems.restate(count),
+                 named(f"Restate ({name})", loads | with_one_partition if count == 1 else loads),
+                 PausedRestate.turn, JIT_WARMUPS) for name, count in PARTITIONS.items()]
 
 
 def etcd(systems: Systems) -> Any:
@@ -166,7 +167,8 @@ def overview(contest: Contest, systems: Systems, loads: Loads) -> None:
         Side(valkey, {"calls, Valkey": loads.calls("valkey")}),
         Side(systems.cpp_actors(), {"calls, C++": loads.calls()}),
         Side(systems.cpp_workflows(), {"runs, C++": loads.cpp_runs()}),
-        *restates(systems, {"calls": loads.calls("restate"), "runs": loads.restate_runs()}),
+        # With 24 partitions, runs are slower, and after a pause Restate may reject a new run's ID.
+        *restates(systems, {"calls": loads.calls("restate")}, runs=loads.restate_runs()),
         *(worker(systems, language, {"calls": loads.calls(), "runs": loads.worker_runs()})
           for language in LANGUAGES),
         Side(systems.dbos(), {f"runs, DBOS ({count} threads per process)": loads.dbos_runs(count)
