@@ -167,7 +167,7 @@ def overview(contest: Contest, systems: Systems, loads: Loads) -> None:
         Side(valkey, {"calls, Valkey": loads.calls("valkey")}),
         Side(systems.cpp_actors(), {"calls, C++": loads.calls()}),
         Side(systems.cpp_workflows(), {"runs, C++": loads.cpp_runs()}),
-        # With 24 partitions, runs are slower, and after a pause Restate may reject a new run's ID.
+        # With 24 partitions, runs are slower, and Restate may reject a new run as a duplicate.
         *restates(systems, {"calls": loads.calls("restate")}, runs=loads.restate_runs()),
         *(worker(systems, language, {"calls": loads.calls(), "runs": loads.worker_runs()})
           for language in LANGUAGES),
