@@ -53,6 +53,10 @@ enum class feature : std::uint8_t {
   bundles = 7,
   /// A processor can get cluster time with its commands, and a call at its next deadline.
   timed_groups = 7,
+  /// A session keeps a command's whole outcome, so that a retry gets what the first attempt got.
+  exact_retries = 8,
+  /// A rescue moves the log index forward, beyond every index that the lost nodes may have used.
+  rescue_leaps = 8,
 
   // ---- the cluster ------------------------------------------------------------------------------
   /// The directory places groups on nodes, and configuration entries carry its generations.
@@ -79,6 +83,10 @@ enum class feature : std::uint8_t {
   group_batches = 7,
   /// The directory takes more than 10,000 groups.
   many_groups = 7,
+  /// A group rejects commands from a restore's check of its data until its voters are back.
+  closed_groups = 8,
+  /// A backup has the number of replicas and the zones of each kind.
+  saved_layouts = 8,
 
   // ---- durable actors ---------------------------------------------------------------------------
   /// Groups can be the shards of an app or of the key-value store.
@@ -226,6 +234,8 @@ enum class feature : std::uint8_t {
   ordered_sync = 5,
   /// The group itself checks the conditions of a registration, so a node need not catch up first.
   conditional_registrations = 5,
+  /// A lock's fencing token is a log index, so that no restore or rescue repeats it.
+  index_fences = 8,
 };
 
 constexpr group_level level_of(feature wanted) {

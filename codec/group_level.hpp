@@ -22,13 +22,14 @@ enum class group_level : std::uint32_t {
   level_5 = 5,
   level_6 = 6,
   level_7 = 7,
+  level_8 = 8,
   // Released names.
   first = level_0,
   second = level_1,
   third = level_2,
 };
 
-constexpr group_level newest_group_level = group_level::level_7;
+constexpr group_level newest_group_level = group_level::level_8;
 
 /// The data of a `level` entry, and of the record in a group's state.
 struct agreement {

@@ -168,7 +168,7 @@ TEST_CASE("the entry of a level has the bytes that it has always had") {
         raft::entry_type::level);
   CHECK(*codec::decode_agreement("\x92\x01\x07") ==
         codec::agreement{codec::group_level::second, 7});
-  CHECK(codec::decode_agreement("\x92\x08\x07").error().what == "agreement.level: 8, at most 7");
+  CHECK(codec::decode_agreement("\x92\x09\x07").error().what == "agreement.level: 9, at most 8");
 }
 
 TEST_CASE("the payload of an entry from disk lies in the record that was read") {

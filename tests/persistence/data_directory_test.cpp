@@ -114,12 +114,12 @@ TEST_CASE("directory: another format version is refused as mismatch, not as dama
   const scratch_directory scratch;
   REQUIRE(data_directory::open(scratch.path(), wanted));
   auto text = content_of(scratch.path() + "/identity");
-  text.replace(text.find("format=2"), 8, "format=10");
+  text.replace(text.find("format=2"), 8, "format=11");
   write_content(scratch.path() + "/identity", text);
   const auto refused = failure_of(scratch.path(), wanted);
   CHECK(refused.code() == status_code::mismatch);
-  says(refused, "format version 10");
-  says(refused, "reads versions 2 to 9");
+  says(refused, "format version 11");
+  says(refused, "reads versions 2 to 10");
 }
 
 TEST_CASE("directory: what it holds of a later level is told to programs that do not know it") {

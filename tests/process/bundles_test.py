@@ -13,6 +13,7 @@ from load import Puts
 from programs import released_servers
 from snapshot_test import contents_agree
 from upgrade_test import levels_on
+from upgrade_test import NEWEST_LEVEL
 from waiting import PATIENCE_S, wait_until
 
 BUNDLES_LEVEL = 7
@@ -144,7 +145,7 @@ class BundlesTest(unittest.TestCase):
         self.shut_down_and_check_no_bundles()
 
     def check_bundles_survive_crashes(self):
-        self.await_level(BUNDLES_LEVEL)
+        self.await_level(NEWEST_LEVEL)
         self.start_writes()
         self.await_writes()
         killed = self.cluster.leader_of(KV)

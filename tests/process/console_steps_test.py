@@ -22,7 +22,7 @@ def failure(error):
 
 class StepsCase(actors.ActorsCase):
     server = None
-    level = 7
+    level = 8
 
     def deploy(self, app):
         wait_until(lambda: all(group["level"] == self.level for group in

@@ -42,7 +42,7 @@ def problem(node, kind, group=GROUP):
 
 
 class FaultyCase(unittest.TestCase):
-    def start(self, *flags, faulty=(1, 2, 3), level=7, **settings):
+    def start(self, *flags, faulty=(1, 2, 3), level=8, **settings):
         """Nodes that are not in `faulty` treat every mistake as an ordinary command."""
         self.cluster = self.enterContext(Cluster(3, [*TAKES_NO_SHARE, "--threads", "1", *flags]))
         for node in self.cluster.nodes:

@@ -20,7 +20,7 @@ def levels(cluster):
 
 
 class RestoreFaultsTest(unittest.TestCase):
-    def make(self, size, shards=2, level=7):
+    def make(self, size, shards=2, level=8):
         cluster = self.enterContext(ShardedCluster(size, shards, flags=["--level-max", str(level)]))
         return cluster, pathlib.Path(cluster.directory) / "backup"
 
@@ -142,13 +142,13 @@ class RestoreFaultsTest(unittest.TestCase):
         total = bank.open_accounts(old.nodes[0])
         old.ctl("backup", old_file)
         new.ctl("restore", old_file)
-        self.assertEqual(levels(new), {7})
+        self.assertEqual(levels(new), {8})
         new.ctl("app", "start", "bank")
         bank.transfer_between_all(new.nodes[0])
         self.assertEqual(bank.audit(new.nodes[0])["balance"], total)
         new.ctl("backup", new_file)
         self.assert_rejected(old, "restore", "--replace", new_file,
-                             why="needs feature level 7, but this cluster is at level 2")
+                             why="needs feature level 8, but this cluster is at level 2")
         old.ctl("restore", "--replace", old_file)
         old.ctl("app", "start", "bank")
         self.assertEqual((levels(old), bank.audit(old.nodes[0])["balance"]), ({2}, total))

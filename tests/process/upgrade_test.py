@@ -13,7 +13,7 @@ from sharded_cluster import ShardedCluster
 from snapshot_test import contents_agree
 from waiting import wait_until
 
-NEWEST_LEVEL = 7
+NEWEST_LEVEL = 8
 DIRECTORY = "cluster:directory"
 
 
