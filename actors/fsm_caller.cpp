@@ -89,6 +89,11 @@ void answer_applied(caller_state& state, const entry_id& e, reply&& r) {
   }
 }
 
+/// Each index from here to the entry's last has a reply. A leap has only one.
+raft::log_index first_answered(const raft::entry& e) {
+  return is_command(e.type) ? e.index : e.last();
+}
+
 void sweep_by(self_pointer self, clock::time_point deadline,
               std::chrono::milliseconds interval_max = sweep_interval_max) {
   const auto now = self->clock().now();
@@ -244,7 +249,8 @@ void batch_applied(self_pointer self, apply_done& done) {
                                             state.wants_next_due, done.next_due});
   auto reply_at = done.replies.begin();
   for (const auto& e : state.applying) {
-    for (auto index = e->index; index <= std::min(e->last(), done.applied); index = next(index)) {
+    const auto last = std::min(e->last(), done.applied);
+    for (auto index = first_answered(*e); index <= last; index = next(index)) {
       state.applied_term = e->term;
       const bool has_reply = e->type != raft::entry_type::no_op && reply_at != done.replies.end();
       answer_applied(state, {index, e->term}, has_reply ? std::move(*reply_at++) : reply{});
@@ -301,8 +307,8 @@ void apply_without_processor(self_pointer self) {
   apply_done done;
   done.replies.push_back(is_command(e) ? state.gate->skip(write->own(), e)
                                        : apply_own_entry(write->own(), e));
-  done.status = write->commit({e.index, e.term, e.peers});
-  done.applied = e.index;
+  done.status = write->commit({e.last(), e.term, e.peers});
+  done.applied = e.last();
   done.takes_it_again = true;
   if (done.status.code() == persistence::status_code::stalled) {
     return try_again_after(self, stall_pause);
@@ -328,7 +334,7 @@ void pass_over_queued(self_pointer self) {
     report_own_entry(state.options.member, *state.data, *e);
     if (e->peers) state.data->update([&](replica_facts& f) { f.members = *e->peers; });
     const bool has_effect = e->peers || skipped_by(*e);
-    for (auto index = e->index; index <= e->last(); index = next(index)) {
+    for (auto index = first_answered(*e); index <= e->last(); index = next(index)) {
       answer_applied(state, {index, e->term}, has_effect ? reply::ok() : reply(unknown));
     }
   }
@@ -344,7 +350,7 @@ void apply_next(self_pointer self) {
     return self->quit(caf::make_error(caf::sec::runtime_error, read.message()));
   }
   // Crashes and skips name one command, so a bundle that has such a one is applied one by one.
-  if (!state.gate->is_ordinary(*state.queued.front())) {
+  if (is_command(state.queued.front()->type) && !state.gate->is_ordinary(*state.queued.front())) {
     cut_front(state, state.queued.front()->index);
   }
   const auto decided = state.gate->decide(*state.queued.front());

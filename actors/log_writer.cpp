@@ -104,6 +104,9 @@ codec::group_level level_of(const std::vector<append_job>& queued) {
   for (const auto& job : queued) {
     for (const auto& e : job.write->entries) {
       if (e->count > 1) highest = std::max(highest, codec::level_of(codec::feature::bundles));
+      if (e->type == raft::entry_type::leap) {
+        highest = std::max(highest, codec::level_of(codec::feature::rescue_leaps));
+      }
       if (e->type != raft::entry_type::level) continue;
       if (const auto said = codec::decode_agreement(e->data.view())) {
         highest = std::max(highest, said->level);

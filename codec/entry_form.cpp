@@ -58,9 +58,12 @@ std::uint64_t checksum_of(const raft::entry& e) {
   // The payload's own hash instead of the payload: one pass over it, and none of it is copied.
   store_big_endian(checksum64(e.data.view()), fixed + 17);
   std::string tail = e.peers ? encode_configuration(*e.peers) : std::string();
-  if (e.count > 1) {
+  if (e.count > 1 && e.type == raft::entry_type::leap) {
     tail.resize(sizeof(e.count));
     store_big_endian(e.count, tail.data());
+  } else if (e.count > 1) {
+    tail.resize(sizeof(std::uint32_t));
+    store_big_endian(static_cast<std::uint32_t>(e.count), tail.data());
   }
   const std::uint64_t sum = checksum64({fixed, fixed_bytes}, tail);
   return sum == 0 ? 1 : sum;
@@ -102,7 +105,7 @@ raft::configuration take_configuration(cursor& c) {
   if (e.peers) {
     pack_configuration(p, *e.peers);
   } else if (is_bundle) {
-    p.pack_uint32(e.count);
+    p.pack_uint64(e.count);
   }
 }
 
@@ -116,11 +119,11 @@ raft::entry_ptr take_entry(cursor& c, const std::shared_ptr<const void>& owner) 
   e->term = raft::term{c.number("entry.term")};
   e->index = raft::log_index{c.number("entry.index")};
   e->type = static_cast<raft::entry_type>(
-      c.number("entry.type", static_cast<std::uint64_t>(raft::entry_type::timed)));
+      c.number("entry.type", static_cast<std::uint64_t>(raft::entry_type::leap)));
   e->checksum = c.number("entry.checksum");
   e->data = part_of(owner, c.binary("entry.data"));
   if (version == bundle_version) {
-    e->count = static_cast<std::uint32_t>(c.number("entry.count", UINT32_MAX));
+    e->count = c.number("entry.count");
     if (c.ok() && (e->count < 2 || !has_valid_count(*e))) {
       c.refuse("entry.count", "must be the number of the bundle's commands, and at least 2");
     }

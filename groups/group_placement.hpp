@@ -73,6 +73,8 @@ class membership_plan {
   /// Whether the cluster has yet to record that the group has committed an entry. The group actor
   /// gets `due` when it has.
   [[nodiscard]] virtual bool awaits_start() const { return false; }
+  /// Whether a rescue came before the group's start. A lost group may then have had the same name.
+  [[nodiscard]] virtual bool follows_rescue() const { return false; }
   /// For the leader, with a committed entry. The report may be lost.
   virtual void report_start(raft::log_position /*entry*/) {}
 };

@@ -114,7 +114,7 @@ class log_store::impl {
 
   /// What a read needs to know, taken at one moment.
   struct found_places {
-    std::vector<entry_place> places;
+    std::vector<placed_entry> places;
     std::map<segment_number, segment_file> files;
   };
 
@@ -418,19 +418,21 @@ log_store::impl::found_places log_store::impl::find(raft::group_id group, log_in
   if (log == nullptr || !log->holds(first)) return found;
   std::uint64_t bytes = 0;
   segment_number segment = 0;
-  // `bytes` estimates entry::size_bytes() from below, unless a bundle has been truncated. So where
-  // bytes_max ends the read, a few too many are found.
-  last = std::min(last, log->last());
-  for (auto i = first; i <= last && bytes <= bytes_max; i = first + found.places.size()) {
-    const auto& place = log->place(i);
+  // `bytes` estimates entry::size_bytes() from below, unless a bundle has been truncated or there
+  // is a leap. So where bytes_max ends the read, a few too many are found.
+  auto from = first;
+  for (const auto& [end, place] : log->entries_from(first)) {
+    if (from > last || bytes > bytes_max) break;
     if (place.segment != std::exchange(segment, place.segment)) {
       found.files.emplace(segment, contents_.segments.at(segment).file);
     }
-    const auto count = distance(i, std::min(last, log->end_of_entry(i))) + 1;
-    found.places.insert(found.places.end(), count, place);
-    if (i == first) continue;  // it may be a bundle of which little is wanted
-    bytes += place.bytes - std::min<std::uint64_t>(place.bytes, 8);
-    bytes += (count - 1) * raft::entry_overhead_bytes;
+    found.places.push_back({std::min(last, end), place});
+    if (from != first) {  // the first may be a bundle of which little is wanted
+      bytes += place.bytes - std::min<std::uint64_t>(place.bytes, 8);
+      const auto further = std::min<std::uint64_t>(distance(from, end), place.bytes);
+      bytes += further * raft::entry_overhead_bytes;
+    }
+    from = next(end);
   }
   return found;
 }

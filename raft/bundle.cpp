@@ -42,10 +42,14 @@ bytes data_for_entry(std::span<const bytes> commands) {
 
 bool has_valid_count(const entry& e) {
   if (e.count <= 1) return e.count == 1;
-  if (!is_command(e.type) || e.size_bytes() > bundle_bytes_max || e.last() < e.index) return false;
+  if (e.last() < e.index) return false;
+  if (e.type == entry_type::leap) return e.data.empty() && e.last().value() < adopted_number_limit;
+  if (!is_command(e.type) || e.count > bundle_bytes_max || e.size_bytes() > bundle_bytes_max) {
+    return false;
+  }
   command_reader commands(e);
   const auto& rest = commands.rest_;
-  for (std::uint32_t i = 0; i < e.count; ++i) {
+  for (std::uint64_t i = 0; i < e.count; ++i) {
     if (rest.size() < size_bytes || rest.size() - size_bytes < commands.next_size()) return false;
     commands.next();
   }
@@ -57,6 +61,13 @@ entry_ptr part_of(const entry_ptr& e, log_index first, log_index last) {
   last = std::min(last, e->last());
   RAFT_CHECK(first <= last, "a part of an entry covers at least one index");
   if (first == e->index && last == e->last()) return e;
+
+  auto part = std::make_shared<entry>();
+  part->term = e->term;
+  part->index = first;
+  part->type = e->type;
+  part->count = distance(first, last) + 1;
+  if (e->type == entry_type::leap) return part;
 
   command_reader commands(*e);
   for (auto i = e->index; i < first; i = next(i)) commands.next();
@@ -70,12 +81,7 @@ entry_ptr part_of(const entry_ptr& e, log_index first, log_index last) {
     }
     data = {begin, data.data() + data.size()};
   }
-  auto part = std::make_shared<entry>();
-  part->term = e->term;
-  part->index = first;
-  part->type = e->type;
   part->data = e->data.part(data);
-  part->count = static_cast<std::uint32_t>(distance(first, last) + 1);
   return part;
 }
 

@@ -30,7 +30,7 @@ bytes data_for_entry(std::span<const bytes> commands);
 bool has_valid_count(const entry& e);
 
 /// What `e` covers of the indexes from `first` to `last`, which must be at least one. The result
-/// shares its data, and has no checksum unless it is `e` itself.
+/// shares its data, and has no checksum unless it is `e` itself. A leap is cut like a bundle.
 entry_ptr part_of(const entry_ptr& e, log_index first, log_index last = log_index::max());
 
 /// Reads an entry's commands in order.
@@ -64,7 +64,7 @@ class command_reader {
 template <class Predicate>
 bool any_command(const entry& e, const Predicate& holds) {
   command_reader commands(e);
-  for (std::uint32_t i = 0; i < e.count; ++i) {
+  for (std::uint64_t i = 0; i < e.count; ++i) {
     if (holds(commands.next())) return true;
   }
   return false;

@@ -201,6 +201,9 @@ class core {
   expected<proposed, refusal> propose(std::span<const bytes> commands,
                                       std::optional<term> expected_term = std::nullopt,
                                       entry_type type = entry_type::data);
+  /// Appends a leap (rescue.hpp) that ends at `last`, unless the log reaches that far. False if
+  /// this member takes no proposal now.
+  bool leap_to(log_index last);
   /// Appends a configuration entry; in force at once (Thesis §4.1). One change at a time, and none
   /// before an entry of this term is committed: a leader that has not heard of an earlier change
   /// could decide without its voters.
@@ -395,7 +398,7 @@ class core {
   /// Why this member takes no proposal now.
   [[nodiscard]] std::optional<refusal> refuse_proposal(std::optional<term> expected) const;
   void append_own(entry_type type, bytes data, std::optional<configuration> peers,
-                  std::uint32_t count = 1);
+                  std::uint64_t count = 1);
   void append_entry(entry_ptr e);
 
   // ---- reconfiguring.cpp ------------------------------------------------------------------

@@ -23,12 +23,16 @@ enum class entry_type : std::uint8_t {
   control = 6,        ///< changes how commands are applied; from level 2
   founding = 7,       ///< fixes the initial voters of another group; from level 2
   timed = 8,          ///< a command or an expiry with the leader's time; from level 7
+  leap = 9,           ///< covers indexes that must not be used, and has no data; from level 8
 };
 
 /// Whether entries of this type go to the processor.
 constexpr bool is_command(entry_type type) {
   return type == entry_type::data || type == entry_type::session || type == entry_type::timed;
 }
+
+/// Terms and indexes that a replica adopts stay below this, so that counting on cannot overflow.
+inline constexpr std::uint64_t adopted_number_limit = std::uint64_t{1} << 63U;
 
 /// What each index of an entry counts for beside the data.
 inline constexpr std::uint64_t entry_overhead_bytes = 32;
@@ -45,13 +49,13 @@ struct entry {
   /// core_options::checksum_of has created.
   std::uint64_t checksum = 0;
   /// The number of indexes that it covers, from `index` on. With more than one, the entry is a
-  /// bundle (bundle.hpp), and `data` has a command for each.
-  std::uint32_t count = 1;
+  /// leap (rescue.hpp), or a bundle (bundle.hpp) whose `data` has a command for each.
+  std::uint64_t count = 1;
 
   [[nodiscard]] log_index last() const { return index + (count - 1); }
   /// What the entry counts for in every byte limit.
   [[nodiscard]] std::uint64_t size_bytes() const {
-    return data.size() + count * entry_overhead_bytes;
+    return data.size() + (type == entry_type::leap ? 1 : count) * entry_overhead_bytes;
   }
 
   friend bool operator==(const entry&, const entry&) = default;

@@ -49,8 +49,7 @@ expected<proposed, refusal> core::propose(std::span<const bytes> commands,
   const bool bundles = may_bundle_ && is_command(type);
   for (auto rest = commands; !rest.empty();) {
     const auto count = bundles ? count_for_entry(rest, options_.append_bytes_max) : 1;
-    append_own(type, data_for_entry(rest.first(count)), std::nullopt,
-               static_cast<std::uint32_t>(count));
+    append_own(type, data_for_entry(rest.first(count)), std::nullopt, count);
     rest = rest.subspan(count);
   }
   if (!commands.empty()) {
@@ -60,8 +59,17 @@ expected<proposed, refusal> core::propose(std::span<const bytes> commands,
   return proposed{.term = hard_.term, .first = first, .last = log_.last()};
 }
 
+bool core::leap_to(log_index last) {
+  if (refuse_proposal(std::nullopt)) return false;
+  if (last <= log_.last()) return true;
+  append_own(entry_type::leap, {}, std::nullopt, distance(log_.last(), last));
+  disturb();
+  broadcast_append(*leading());
+  return true;
+}
+
 void core::append_own(entry_type type, bytes data, std::optional<configuration> peers,
-                      std::uint32_t count) {
+                      std::uint64_t count) {
   auto e = std::make_shared<entry>();
   e->term = hard_.term;
   e->index = next(log_.last());

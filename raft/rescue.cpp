@@ -26,11 +26,21 @@ configuration survivors_of(const configuration& peers, const std::vector<node_id
   return left;
 }
 
-write forced_configuration(const hard_state& hard, log_index last, configuration peers,
-                           bytes context) {
+write forced_configuration(const hard_state& hard, log_index last, log_index unused_after,
+                           configuration peers, bytes context) {
   const term beyond{hard.term.value() + rescue_term_leap};
   write forced;
   forced.hard = hard_state{.term = beyond, .vote = {}};
+  if (unused_after > last) {
+    forced.entries.push_back(
+        std::make_shared<const entry>(entry{.term = beyond,
+                                            .index = next(last),
+                                            .type = entry_type::leap,
+                                            .data = {},
+                                            .peers = {},
+                                            .count = distance(last, unused_after)}));
+    last = unused_after;
+  }
   forced.entries.push_back(std::make_shared<const entry>(
       entry{beyond, next(last), entry_type::configuration, std::move(context), std::move(peers)}));
   return forced;

@@ -4,6 +4,11 @@
 //
 // The survivor with the most up-to-date log (Raft §5.4.1) appends a configuration of the survivors
 // without consensus. It takes effect at once (Thesis §4.1), and an ordinary election follows.
+//
+// Clients may have seen the indexes of the lost entries, as versions, session IDs or fencing
+// tokens. So a leap comes first: one entry without data that covers all indexes which the lost
+// members can have used. Like a bundle, it stands for the entries that it covers, so Raft's rules
+// are unchanged. Logs have no gaps, so a replica that has the new configuration has the leap too.
 #pragma once
 
 #include <cstdint>
@@ -27,8 +32,9 @@ bool has_quorum_without(const configuration& peers, const std::vector<node_id>& 
 configuration survivors_of(const configuration& peers, const std::vector<node_id>& lost,
                            node_id self);
 
-/// For a log that ends at `last`. The core must be recreated from storage afterwards.
-write forced_configuration(const hard_state& hard, log_index last, configuration peers,
-                           bytes context);
+/// For a log that ends at `last`. A leap covers the indexes from there to `unused_after`, if that
+/// is larger. The core must be recreated from storage afterwards.
+write forced_configuration(const hard_state& hard, log_index last, log_index unused_after,
+                           configuration peers, bytes context);
 
 }  // namespace troupe::raft

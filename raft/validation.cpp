@@ -12,9 +12,6 @@ namespace troupe::raft {
 
 namespace {
 
-/// Terms and indexes that a replica adopts stay below this, so that counting on cannot overflow.
-constexpr std::uint64_t adopted_number_limit = std::uint64_t{1} << 63U;
-
 bool is_id_set(const std::vector<node_id>& ids) {
   return (ids.empty() || !ids.front().is_none()) &&
          std::ranges::adjacent_find(ids, std::greater_equal{}) == ids.end();

@@ -55,6 +55,15 @@ bool reconciler::awaits_start() const {
   return awaits;
 }
 
+bool reconciler::follows_rescue() const {
+  bool follows = false;
+  cluster_->read([&](const placement::directory& state) {
+    const auto* group = placement::lookup(state.groups, spec_.id);
+    follows = group != nullptr && placement::era_of(group->generation.term) > 0;
+  });
+  return follows && directory_supports(*groups_, codec::feature::rescue_leaps);
+}
+
 void reconciler::report_start(raft::log_position entry) {
   cluster_->propose(placement::report_started{spec_.id, entry}, std::nullopt,
                     [](const directory_result&) {});

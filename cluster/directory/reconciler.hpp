@@ -30,6 +30,7 @@ class reconciler final : public membership_plan {
   void pause() override { round_.reset(); }
   [[nodiscard]] bool is_on_every_node() const override;
   [[nodiscard]] bool awaits_start() const override;
+  [[nodiscard]] bool follows_rescue() const override;
   void report_start(raft::log_position entry) override;
 
  private:

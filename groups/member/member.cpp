@@ -305,6 +305,7 @@ void member::flush(clock::time_point now) {
   membership_.update(changes_.may_move(), now);
   publish_service();
   if (!membership_.is_member()) reject_collected(membership_.rejection());
+  start_.leap_if_due(core());
   if (start_.holds_requests()) postpone_collected();
   if (const auto outage = control_.update(now)) divert_collected(*outage);
   time_.update();

@@ -5,6 +5,9 @@
 #include <vector>
 
 #include "actors/logging.hpp"
+#include "actors/system_clock.hpp"
+#include "codec/feature.hpp"
+#include "groups/index_margin.hpp"
 #include "raft/rescue.hpp"
 #include "raft/term_runs.hpp"
 
@@ -99,8 +102,13 @@ std::optional<raft::write> replica_rescue::decide(const rescue_request& r) {
                       to_string(view.last_index), listed(missing));
   // The original of a copy may still run with the other nodes, so a rescue on it proves nothing.
   if (origin == raft::log_origin::own) facts.nodes->give_up(view.lost, facts.birth);
-  return raft::forced_configuration(core.status().hard, view.last_index, std::move(peers),
-                                    std::move(context));
+  // The lost nodes may have kept the cluster at a lower level, which no longer matters.
+  const auto level = std::max(facts.nodes->agreed(), facts.nodes->connected_level(facts.level_max));
+  const auto unused_after = codec::supports(level, codec::feature::rescue_leaps)
+                                ? index_beyond(view.last_index, system_now_ms())
+                                : view.last_index;
+  return raft::forced_configuration(core.status().hard, view.last_index, unused_after,
+                                    std::move(peers), std::move(context));
 }
 
 }  // namespace troupe::groups

@@ -2,9 +2,16 @@
 // request. Otherwise two replicas that were rolled back to before that, or had not begun, could
 // elect each other and start it again (docs/internals/placement.md). Independent of where the
 // record is kept.
+//
+// After a rescue, the shard may take the place of one that was lost with all its replicas. So its
+// log then starts with a leap (raft/rescue.hpp), and only an entry after that is reported.
 #pragma once
 
+#include <tuple>
+
+#include "actors/system_clock.hpp"
 #include "groups/group_placement.hpp"
+#include "groups/index_margin.hpp"
 #include "groups/member/replica_parts.hpp"
 
 namespace troupe::groups {
@@ -25,9 +32,18 @@ class start_report {
   void look_again() {
     is_awaited_ = plan_ != nullptr && plan_->awaits_start();
     holds_requests_ = holds_requests_ && is_awaited_;
+    first_index_ = raft::log_index{is_awaited_ && plan_->follows_rescue() ? index_margin : 1};
   }
   [[nodiscard]] bool holds_requests() const { return holds_requests_; }
 
+  /// Call it before a leader proposes commands.
+  void leap_if_due(raft::core& core) const {
+    if (!is_awaited_ || first_index_.value() < index_margin || !replica_.leads()) return;
+    const auto last = core.status().last;
+    if (last >= first_index_) return;
+    // A leader that rejects the leap rejects commands too.
+    std::ignore = core.leap_to(index_beyond(last, system_now_ms()));
+  }
   void committed(const raft::entry& last) { committed_ = {last.term, last.last()}; }
   /// Call it after the core's output has been handled.
   void flushed(clock::time_point now) {
@@ -37,7 +53,7 @@ class start_report {
   }
   /// The latest time for the next flush, also in a quiesced group.
   [[nodiscard]] clock::time_point next_deadline() const {
-    const bool reports = is_awaited_ && replica_.leads() && !committed_.index.is_none();
+    const bool reports = is_awaited_ && replica_.leads() && committed_.index >= first_index_;
     return reports ? repeat_at_ : clock::time_point::max();
   }
 
@@ -46,6 +62,7 @@ class start_report {
   membership_plan* plan_;
   bool is_awaited_ = false;
   bool holds_requests_ = false;
+  raft::log_index first_index_{1};  ///< the lowest that is reported
   raft::log_position committed_;
   clock::time_point repeat_at_{};
 };

@@ -119,6 +119,8 @@ class peer_table : public replica_table {
   [[nodiscard]] std::map<raft::node_id, reach> reaches(clock::time_point now) const;
   /// The highest level that all nodes support; the first one while any is not connected.
   [[nodiscard]] codec::group_level common_level(codec::group_level own) const;
+  /// The highest level that all connected nodes support.
+  [[nodiscard]] codec::group_level connected_level(codec::group_level own) const;
   /// The peers whose latest response was a rejection.
   [[nodiscard]] std::map<raft::node_id, rejection_reason> rejecting_peers() const;
   void set_other_foundings(raft::node_id peer, std::set<raft::group_id> groups);

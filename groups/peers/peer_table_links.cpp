@@ -148,6 +148,13 @@ codec::group_level peer_table::common_level(codec::group_level own) const {
   return lowest;
 }
 
+codec::group_level peer_table::connected_level(codec::group_level own) const {
+  const std::lock_guard lock(guard_);
+  auto lowest = own;
+  for (const auto& [id, known] : links_) lowest = std::min(lowest, known.level.value_or(own));
+  return lowest;
+}
+
 std::map<raft::node_id, rejection_reason> peer_table::rejecting_peers() const {
   const std::lock_guard lock(guard_);
   std::map<raft::node_id, rejection_reason> all;

@@ -14,7 +14,7 @@ constexpr std::size_t spare_places = 1024;
 
 }  // namespace
 
-void entry_places::drop_front(std::size_t count) {
+void entry_queue::drop_front(std::size_t count) {
   head_ += count;
   if (2 * head_ < held_.size()) return;
   held_.erase(held_.begin(), held_.begin() + static_cast<std::ptrdiff_t>(head_));
@@ -29,28 +29,38 @@ const raft::configuration& group_log::configuration_at(raft::log_index index) co
   return behind == configurations.begin() ? point.peers : std::prev(behind)->second;
 }
 
-raft::log_index group_log::end_of_entry(raft::log_index index) const {
-  auto at = distance(point.index, index);
-  while (at < places.size() && places[at] == places[at - 1]) ++at;
-  return point.index + at;
+std::size_t group_log::count_before(raft::log_index index) const {
+  const auto all = entries.all();
+  if (index > last()) return all.size();  // as for every ordinary append
+  return std::ranges::lower_bound(all, index, {}, &placed_entry::last) - all.begin();
+}
+
+std::span<const placed_entry> group_log::entries_within(raft::log_index from,
+                                                        raft::log_index to) const {
+  // An entry that also covers the index before `from` is left out.
+  const auto begin = holds(previous(from)) ? count_before(previous(from)) + 1 : count_before(from);
+  return entries.all().subspan(begin, std::max(begin, count_before(next(to))) - begin);
 }
 
 std::uint64_t group_log::bytes_within(raft::log_index from, raft::log_index to) const {
   std::uint64_t bytes = 0;
-  visit_entries(from, to, [&](const entry_place& p) { bytes += p.bytes + entry_prefix_bytes; });
+  for (const auto& e : entries_within(from, to)) bytes += e.place.bytes + entry_prefix_bytes;
   return bytes;
 }
 
-void group_log::add(raft::term term, const entry_place& where, std::size_t count) {
-  const bool is_new_entry = places.size() == 0 || place(last()) != where;
-  if (is_new_entry) entry_bytes += where.bytes + entry_prefix_bytes;
-  terms.extend(last() + count, term);
-  places.push_back(where, count);
+void group_log::add(raft::term term, const placed_entry& e) {
+  entry_bytes += e.place.bytes + entry_prefix_bytes;
+  terms.extend(e.last, term);
+  entries.push_back(e);
 }
 
 void group_log::forget_from(raft::log_index first) {
-  entry_bytes -= bytes_within(first, last());
-  places.keep_front(std::min(places.size(), distance(point.index, first) - 1));
+  if (holds(first)) {
+    entry_bytes -= bytes_within(first, last());
+    const auto kept = previous(first);
+    entries.keep_front(holds(kept) ? count_before(kept) + 1 : 0);
+    if (!entries.empty()) entries.all().back().last = kept;
+  }
   terms.truncate_from(first);
   while (!configurations.empty() && configurations.back().first >= first) {
     configurations.pop_back();
@@ -58,10 +68,9 @@ void group_log::forget_from(raft::log_index first) {
 }
 
 void group_log::move_point(raft::snapshot_point to) {
-  const auto forgotten = std::min(places.size(), distance(point.index, to.index));
-  entry_bytes -= bytes_within(next(point.index), point.index + forgotten);
-  places.drop_front(forgotten);
-  if (places.size() > 0) {
+  entry_bytes -= bytes_within(next(point.index), to.index);
+  entries.drop_front(count_before(next(to.index)));
+  if (!entries.empty()) {
     terms.compact_to(to.index);
   } else {
     terms.reset(to.index, to.term);

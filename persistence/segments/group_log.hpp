@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -17,29 +18,34 @@
 
 namespace troupe::persistence {
 
-/// Where an entry's encoded form stands. Twelve bytes: a log may have millions of them.
+/// Where an entry's encoded form is.
 struct entry_place {
   segment_number segment = 0;
   std::uint32_t at = 0;
   std::uint32_t bytes = 0;
-  friend bool operator==(const entry_place&, const entry_place&) = default;
+};
+
+/// An entry covers the indexes after the `last` of the entry before it, up to its own.
+struct placed_entry {
+  raft::log_index last;
+  entry_place place;
 };
 
 /// A queue that gives its memory back.
-class entry_places {
+class entry_queue {
  public:
-  [[nodiscard]] std::size_t size() const { return held_.size() - head_; }
-  [[nodiscard]] entry_place& operator[](std::size_t i) { return held_[head_ + i]; }
-  [[nodiscard]] const entry_place& operator[](std::size_t i) const { return held_[head_ + i]; }
-  void reserve(std::size_t count) { held_.reserve(head_ + count); }
-  void push_back(const entry_place& place, std::size_t times) {
-    held_.insert(held_.end(), times, place);
+  [[nodiscard]] std::span<placed_entry> all() { return std::span(held_).subspan(head_); }
+  [[nodiscard]] std::span<const placed_entry> all() const {
+    return std::span(held_).subspan(head_);
   }
+  [[nodiscard]] bool empty() const { return held_.size() == head_; }
+  void reserve(std::size_t count) { held_.reserve(head_ + count); }
+  void push_back(const placed_entry& e) { held_.push_back(e); }
   void keep_front(std::size_t count) { held_.resize(head_ + count); }
   void drop_front(std::size_t count);
 
  private:
-  std::vector<entry_place> held_;
+  std::vector<placed_entry> held_;
   std::size_t head_ = 0;
 };
 
@@ -63,16 +69,18 @@ struct group_log {
   std::shared_ptr<const replica_record> replica;  ///< null unless the group is a shard
   segment_number replica_segment = 0;
   std::uint32_t replica_bytes = 0;
-  /// One for each index of (point.index, last], so those of a bundle are equal. A point or a later
-  /// entry may cut a bundle, which stays whole on disk, and counts whole, until none of it is left.
-  entry_places places;
+  /// They cover (point.index, last]. A point or a later entry may cut a bundle, which stays whole
+  /// on disk, and counts whole, until none of it is left.
+  entry_queue entries;
   std::uint64_t entry_bytes = 0;  ///< the sum over the entries, with what stands before each
   raft::term_runs terms{raft::log_index{}, raft::term{}};  ///< of [point.index, last]
   /// Of the configuration entries in (point.index, last], ascending.
   std::vector<std::pair<raft::log_index, raft::configuration>> configurations;
   staged_bounds staged;
 
-  [[nodiscard]] raft::log_index last() const { return point.index + places.size(); }
+  [[nodiscard]] raft::log_index last() const {
+    return entries.empty() ? point.index : entries.all().back().last;
+  }
   [[nodiscard]] bool holds(raft::log_index i) const { return i > point.index && i <= last(); }
   /// The term of the entry, or of the point at its index; none outside of the log.
   [[nodiscard]] raft::term term_at(raft::log_index index) const {
@@ -80,28 +88,21 @@ struct group_log {
   }
   /// The one in force at this index of the log.
   [[nodiscard]] const raft::configuration& configuration_at(raft::log_index index) const;
-  [[nodiscard]] entry_place& place(raft::log_index i) {
-    return places[distance(point.index, i) - 1];
-  }
-  [[nodiscard]] const entry_place& place(raft::log_index i) const {
-    return places[distance(point.index, i) - 1];
-  }
 
-  /// The last index in this log of the entry that covers `index`.
-  [[nodiscard]] raft::log_index end_of_entry(raft::log_index index) const;
-  /// Calls `visit` with the place of each entry that has all its indexes in [from, to].
-  template <class Visit>
-  void visit_entries(raft::log_index from, raft::log_index to, const Visit& visit) const {
-    if (from <= to && holds(previous(from))) from = next(end_of_entry(previous(from)));
-    for (raft::log_index end; from <= to && (end = end_of_entry(from)) <= to; from = next(end)) {
-      visit(place(from));
-    }
+  /// The number of entries that end before `index`.
+  [[nodiscard]] std::size_t count_before(raft::log_index index) const;
+  /// The entry that covers `index`, and all after it.
+  [[nodiscard]] std::span<const placed_entry> entries_from(raft::log_index index) const {
+    return entries.all().subspan(count_before(index));
   }
-  /// What the entries of visit_entries() count for in `entry_bytes`.
+  /// The entries that have all their indexes in [from, to].
+  [[nodiscard]] std::span<const placed_entry> entries_within(raft::log_index from,
+                                                             raft::log_index to) const;
+  /// What those count for in `entry_bytes`.
   [[nodiscard]] std::uint64_t bytes_within(raft::log_index from, raft::log_index to) const;
 
-  /// Adds `count` indexes of this term after the last one.
-  void add(raft::term term, const entry_place& where, std::size_t count = 1);
+  /// Adds an entry of this term after the last one.
+  void add(raft::term term, const placed_entry& e);
   void forget_from(raft::log_index first);
   /// Begins behind `to`: what stands above it stays, and continues the log that `to` ends.
   void move_point(raft::snapshot_point to);

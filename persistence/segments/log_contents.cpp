@@ -18,11 +18,11 @@ template <class Take>
 void sum_by_segment(const group_log& log, log_index from, log_index to, const Take& take) {
   segment_number segment = 0;
   std::uint64_t bytes = 0;
-  log.visit_entries(from, to, [&](const entry_place& place) {
+  for (const auto& [last, place] : log.entries_within(from, to)) {
     if (place.segment != segment && bytes > 0) take(segment, std::exchange(bytes, 0));
     segment = place.segment;
     bytes += place.bytes + entry_prefix_bytes;
-  });
+  }
   if (bytes > 0) take(segment, bytes);
 }
 
@@ -85,23 +85,23 @@ void log_contents::install(group_log& log, raft::snapshot_point point, segment_n
 }
 
 void log_contents::append(group_log& log, log_index first, raft::term term,
-                          std::span<const entry_place> places,
+                          std::span<const placed_entry> places,
                           std::span<const raft::entry_ptr> entries) {
   remove_entries(log, first, log.last());
   log.forget_from(first);
+  for (const auto& placed : places) log.add(term, placed);
   for (const auto& e : entries) {
-    log.add(term, places[distance(first, e->index)], e->count);
     if (e->peers) log.configurations.emplace_back(e->index, *e->peers);
   }
   add_entries(log, first, log.last());
 }
 
-void log_contents::move(group_log& log, log_index first, std::span<const entry_place> places) {
-  const auto last = first + (places.size() - 1);
+void log_contents::move(group_log& log, log_index first, std::span<const placed_entry> places) {
+  const auto last = places.back().last;
   // The copy of a bundle that was cut is smaller.
   remove_entries(log, first, last);
   log.entry_bytes -= log.bytes_within(first, last);
-  for (std::size_t i = 0; i < places.size(); ++i) log.place(first + i) = places[i];
+  std::ranges::copy(places, log.entries.all().subspan(log.count_before(first)).begin());
   log.entry_bytes += log.bytes_within(first, last);
   add_entries(log, first, last);
 }

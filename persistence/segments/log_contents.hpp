@@ -34,12 +34,11 @@ class log_contents {
                  std::uint32_t bytes);
   void install(group_log& log, raft::snapshot_point point, segment_number segment,
                std::uint32_t bytes);
-  /// New entries of one term, in place of everything from `first` on. `places` has one for each
-  /// index.
+  /// New entries of one term, in place of everything from `first` on. `places` has one for each.
   void append(group_log& log, raft::log_index first, raft::term term,
-              std::span<const entry_place> places, std::span<const raft::entry_ptr> entries);
+              std::span<const placed_entry> places, std::span<const raft::entry_ptr> entries);
   /// Entries that now stand elsewhere, with all that the log has of each.
-  void move(group_log& log, raft::log_index first, std::span<const entry_place> places);
+  void move(group_log& log, raft::log_index first, std::span<const placed_entry> places);
   void set_replica(group_log& log, std::shared_ptr<const replica_record> record,
                    segment_number segment, std::uint32_t bytes);
   /// Like erase(), but references to `log` stay valid.

@@ -23,17 +23,14 @@ std::uint64_t end_of(const entry_place& place) {
 }
 
 /// How many places from the first on one read covers.
-std::size_t neighbours(std::span<const entry_place> places) {
+std::size_t neighbours(std::span<const placed_entry> places) {
   const auto is_near = [&](const entry_place& before, const entry_place& place) {
     return place.segment == before.segment && place.at >= end_of(before) &&
            place.at - end_of(before) <= gap_bytes_max &&
-           end_of(place) - places[0].at <= read_bytes_max;
+           end_of(place) - places[0].place.at <= read_bytes_max;
   };
   std::size_t count = 1;
-  while (count < places.size() &&
-         (places[count] == places[count - 1] || is_near(places[count - 1], places[count]))) {
-    ++count;
-  }
+  while (count < places.size() && is_near(places[count - 1].place, places[count].place)) ++count;
   return count;
 }
 
@@ -44,23 +41,19 @@ class reading {
 
   /// Entries of one segment, with one read. `more` becomes false when no further one is wanted.
   status read(const rocksdb::RandomAccessFile& file, raft::log_index first,
-              std::span<const entry_place> places, bool& more) {
-    const auto from = places.front().at;
-    auto text = std::make_shared<std::string>(end_of(places.back()) - from, '\0');
+              std::span<const placed_entry> places, bool& more) {
+    const auto& front = places.front().place;
+    const auto from = front.at;
+    auto text = std::make_shared<std::string>(end_of(places.back().place) - from, '\0');
     rocksdb::Slice got;
     const auto outcome = file.Read(from, text->size(), &got, text->data());
     if (!outcome.ok()) {
-      return to_status(outcome, "read", segment_path(directory_, places.front().segment));
+      return to_status(outcome, "read", segment_path(directory_, front.segment));
     }
-    if (got.size() < text->size())
-      return damaged(first, places.front(), "unexpected end of segment");
+    if (got.size() < text->size()) return damaged(first, front, "unexpected end of segment");
     // An Env may answer out of memory of its own.
     if (got.data() != text->data()) text->assign(got.data(), got.size());
-    while (!places.empty() && more) {
-      const auto place = places.front();
-      std::size_t count = 1;
-      while (count < places.size() && places[count] == place) ++count;
-      const auto last = first + (count - 1);
+    for (const auto& [last, place] : places) {
       const raft::bytes record(text, std::string_view(*text).substr(place.at - from, place.bytes));
       const auto entry = codec::decode_entry(record);
       if (!entry) return damaged(first, place, entry.error().what);
@@ -68,8 +61,8 @@ class reading {
         return damaged(first, place, "found entry " + to_string((*entry)->index));
       }
       more = take_(raft::part_of(*entry, first, last));
+      if (!more) break;
       first = next(last);
-      places = places.subspan(count);
     }
     return {};
   }
@@ -93,12 +86,13 @@ status read_entries(const std::string& directory,
                     const placed_entries& wanted, const take_entry& take) {
   reading from(directory, wanted.group, take);
   bool more = true;
-  for (std::size_t done = 0; done < wanted.places.size() && more;) {
-    const auto rest = wanted.places.subspan(done);
+  auto first = wanted.first;
+  for (auto rest = wanted.places; !rest.empty() && more;) {
     const auto now = rest.first(neighbours(rest));
-    const auto& file = files.at(now.front().segment);
-    if (auto read = from.read(*file, wanted.first + done, now, more); !read.ok()) return read;
-    done += now.size();
+    const auto& file = files.at(now.front().place.segment);
+    if (auto read = from.read(*file, first, now, more); !read.ok()) return read;
+    first = next(now.back().last);
+    rest = rest.subspan(now.size());
   }
   return {};
 }

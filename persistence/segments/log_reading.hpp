@@ -15,11 +15,11 @@
 
 namespace troupe::persistence {
 
-/// One place for each index of a group, from `first` on.
+/// Consecutive entries of a group, from the index `first` on.
 struct placed_entries {
   raft::group_id group;
   raft::log_index first;
-  std::span<const entry_place> places;
+  std::span<const placed_entry> places;
 };
 
 /// Gets each entry, and of a bundle the part that was asked for; false ends the reading.

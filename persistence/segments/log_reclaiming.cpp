@@ -88,35 +88,29 @@ status log_reclaiming::stage_entries(const log_contents& log, raft::group_id id,
                                      std::uint64_t end, log_staging& to) {
   auto& index = staged_.index;
   index = std::max(index, next(group.point.index));
-  while (index <= group.last() && to.bytes() < end) {
-    if (group.place(index).segment != staged_.segment) {
-      index = next(index);
-      continue;
-    }
+  for (auto rest = group.entries_from(index); !rest.empty() && to.bytes() < end;) {
     const auto term = group.term_at(index);
     std::uint32_t count = 0;
     std::uint64_t bytes = 0;
-    auto after = index;
-    while (after <= group.last() && group.place(after).segment == staged_.segment &&
-           group.term_at(after) == term && (count == 0 || to.bytes() + bytes < end)) {
-      bytes += group.place(after).bytes;
-      after = next(group.end_of_entry(after));
-      ++count;
+    while (count < rest.size() && rest[count].place.segment == staged_.segment &&
+           group.term_at(rest[count].last) == term && (count == 0 || to.bytes() + bytes < end)) {
+      bytes += rest[count++].place.bytes;
     }
-    to.copy_run(id, group, index, count);
-    if (auto done = copy_entries(log, id, group, after, to); !done.ok()) return done;
-    index = after;
+    const auto passed = rest.first(std::max(count, 1U));
+    if (count > 0) {
+      to.copy_run(id, group, index, count);
+      if (auto done = copy_entries(log, id, passed, to); !done.ok()) return done;
+    }
+    index = next(passed.back().last);
+    rest = rest.subspan(passed.size());
   }
   return {};
 }
 
 /// Of a bundle that was cut, only what the log still has. So the rest leaves the disk.
 status log_reclaiming::copy_entries(const log_contents& log, raft::group_id id,
-                                    const group_log& group, log_index after, log_staging& to) {
+                                    std::span<const placed_entry> places, log_staging& to) {
   const auto first = staged_.index;
-  std::vector<entry_place> places;
-  places.reserve(distance(first, after));
-  for (auto i = first; i < after; i = next(i)) places.push_back(group.place(i));
   const std::map<segment_number, segment_file> files{
       {staged_.segment, log.segments.at(staged_.segment).file}};
   return read_entries(directory_, files, {id, first, places}, [&](const raft::entry_ptr& e) {

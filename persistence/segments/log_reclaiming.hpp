@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 
 #include "persistence/segments/log_contents.hpp"
@@ -46,8 +47,8 @@ class log_reclaiming {
   [[nodiscard]] bool is_wanted(const log_contents& log, segment_number written) const;
   status stage_entries(const log_contents& log, raft::group_id id, group_log& group,
                        std::uint64_t end, log_staging& to);
-  status copy_entries(const log_contents& log, raft::group_id id, const group_log& group,
-                      raft::log_index after, log_staging& to);
+  status copy_entries(const log_contents& log, raft::group_id id,
+                      std::span<const placed_entry> places, log_staging& to);
 
   std::string directory_;
   std::uint64_t segment_bytes_;

@@ -12,6 +12,7 @@ namespace {
 
 constexpr std::uint32_t configuration_flag = 1U << 31U;
 constexpr std::uint32_t bundle_flag = 1U << 30U;
+constexpr std::uint32_t leap_flags = configuration_flag | bundle_flag;
 constexpr std::size_t integer_bytes = sizeof(std::uint64_t);
 constexpr std::size_t size_bytes = sizeof(std::uint32_t);
 
@@ -90,10 +91,16 @@ void append_run(log_record kind, raft::group_id group, raft::log_index first, ra
 std::size_t append_run_entry(const raft::entry& e, std::string& body) {
   const auto size_at = body.size();
   body.resize(size_at + size_bytes);
-  if (e.count > 1) append_big_endian(body, e.count);
+  auto flags = e.peers ? configuration_flag : 0U;
+  if (e.type == raft::entry_type::leap) {
+    flags = leap_flags;
+    append_big_endian(body, e.count);
+  } else if (e.count > 1) {
+    flags = bundle_flag;
+    append_big_endian(body, static_cast<std::uint32_t>(e.count));
+  }
   const auto at = body.size();
   codec::append_entry(e, body);
-  const auto flags = (e.peers ? configuration_flag : 0U) | (e.count > 1 ? bundle_flag : 0U);
   codec::store_big_endian(static_cast<std::uint32_t>(body.size() - at) | flags,
                           body.data() + size_at);
   return at;
@@ -217,17 +224,19 @@ std::optional<run_entry_view> log_record_reader::next_entry() {
     return std::nullopt;
   }
   const auto size = small_number();
-  const std::size_t bytes = size & ~(configuration_flag | bundle_flag);
-  const bool is_bundle = (size & bundle_flag) != 0;
-  const auto count = is_bundle && holds(size_bytes) ? small_number() : 1;
-  // Each command takes space, which bounds the places that a reader makes for a bundle.
-  if (!holds(bytes) || (is_bundle && (count < 2 || count > bytes))) {
+  const std::size_t bytes = size & ~leap_flags;
+  const auto flags = size & leap_flags;
+  std::uint64_t count = 1;
+  if (flags == leap_flags) count = holds(integer_bytes) ? number() : 0;
+  if (flags == bundle_flag) count = holds(size_bytes) ? small_number() : 0;
+  // Each command of a bundle takes space.
+  if (count == 0 || !holds(bytes) || (flags == bundle_flag && (count < 2 || count > bytes))) {
     damaged_ = true;
     return std::nullopt;
   }
   at_ += bytes;
-  return run_entry_view{at_ - bytes, body_.substr(at_ - bytes, bytes),
-                        (size & configuration_flag) != 0, count};
+  return run_entry_view{at_ - bytes, body_.substr(at_ - bytes, bytes), flags == configuration_flag,
+                        count};
 }
 
 }  // namespace troupe::persistence

@@ -31,7 +31,7 @@ enum class log_record : char {
 };
 
 constexpr std::uint32_t hard_state_record_bytes = 25;
-/// What an entry's record takes beside the entry. A bundle's count is left out of all sums.
+/// What an entry's record takes beside the entry. A count of indexes is left out of all sums.
 constexpr std::uint32_t entry_prefix_bytes = 4;
 
 void append_begin(segment_number segment, std::string& body);
@@ -64,7 +64,7 @@ struct run_entry_view {
   std::size_t at = 0;  ///< in the body
   std::string_view encoded;
   bool is_configuration = false;
-  std::uint32_t count = 1;  ///< of its indexes
+  std::uint64_t count = 1;  ///< of its indexes
 };
 
 /// Reads a body record by record. Bodies are guarded by their frame's checksum: what does not parse

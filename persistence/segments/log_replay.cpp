@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <span>
 #include <utility>
 
 #include "codec/raft_codec.hpp"
@@ -36,33 +37,37 @@ void replayed_group::forget_from(log_index first) {
   runs_.erase(runs_.lower_bound(first), runs_.end());
   configurations_.erase(configurations_.lower_bound(first), configurations_.end());
   if (runs_.empty()) return;
-  auto& [begin, entries] = *runs_.rbegin();
-  const auto kept = distance(begin, first);
-  if (kept < entries.size()) entries.resize(kept);
+  auto& entries = runs_.rbegin()->second;
+  const auto kept = previous(first);
+  if (entries.back().last <= kept) return;
+  entries.erase(std::ranges::lower_bound(entries, kept, {}, &placed::last) + 1, entries.end());
+  entries.back().last = kept;
 }
 
-void replayed_group::append(log_index index, raft::term term, const entry_place& place) {
-  if (runs_.empty() || runs_.rbegin()->first + runs_.rbegin()->second.size() != index) {
-    runs_.emplace_hint(runs_.end(), index, run());
+void replayed_group::append(log_index first, raft::term term, const placed_entry& e) {
+  if (runs_.empty() || next(runs_.rbegin()->second.back().last) != first) {
+    runs_.emplace_hint(runs_.end(), first, run());
   }
-  runs_.rbegin()->second.push_back({term, place});
+  runs_.rbegin()->second.push_back({e, term});
 }
 
-void replayed_group::copy(log_index index, raft::term term, const entry_place& place) {
-  const auto behind = runs_.upper_bound(index);
+/// A copy has all that the log had of one entry. If that entry was replayed too, it ends at the
+/// same index, and only a point can have cut its start.
+void replayed_group::copy(log_index first, raft::term term, const placed_entry& e) {
+  const auto behind = runs_.upper_bound(first);
   if (behind != runs_.begin()) {
-    auto& [begin, entries] = *std::prev(behind);
-    const auto at = distance(begin, index);
-    if (at < entries.size()) {
-      entries[at] = {term, place};
+    auto& entries = std::prev(behind)->second;
+    const auto original = std::ranges::lower_bound(entries, first, {}, &placed::last);
+    if (original != entries.end()) {
+      *original = {{original->last, e.place}, term};
       return;
     }
-    if (at == entries.size()) {
-      entries.push_back({term, place});
+    if (next(entries.back().last) == first) {
+      entries.push_back({e, term});
       return;
     }
   }
-  runs_.emplace_hint(behind, index, run{{term, place}});
+  runs_.emplace_hint(behind, first, run{{e, term}});
 }
 
 void replayed_group::set_peers(log_index index, raft::configuration peers) {
@@ -70,20 +75,19 @@ void replayed_group::set_peers(log_index index, raft::configuration peers) {
 }
 
 std::string replayed_group::finish_run(log_index first, const run& entries, group_log& log) {
-  const auto skipped = std::min<std::uint64_t>(
-      entries.size(), first > log.point.index ? 0 : distance(first, next(log.point.index)));
-  if (skipped == entries.size()) return {};
-  const auto begin = next(log.last());
-  if (first + skipped != begin) {
-    return "the entries from " + to_string(begin) + " to before " + to_string(first + skipped) +
+  const auto kept = std::ranges::upper_bound(entries, log.point.index, {}, &placed::last);
+  if (kept == entries.end()) return {};
+  first = std::max(first, next(log.point.index));
+  if (first != next(log.last())) {
+    return "the entries from " + to_string(next(log.last())) + " to before " + to_string(first) +
            " are missing";
   }
-  for (auto i = skipped; i < entries.size(); ++i) {
-    if (entries[i].term < log.term_at(log.last())) {
-      return "entry " + to_string(first + i) + " has term " + to_string(entries[i].term) +
+  for (const auto& e : std::span(kept, entries.end())) {
+    if (e.term < log.term_at(log.last())) {
+      return "entry " + to_string(next(log.last())) + " has term " + to_string(e.term) +
              ", but the previous entry has term " + to_string(log.term_at(log.last()));
     }
-    log.add(entries[i].term, entries[i].place);
+    log.add(e.term, e);
   }
   return {};
 }
@@ -93,11 +97,9 @@ std::string replayed_group::finish(group_log& log) {
   log.terms.reset(log.point.index, log.point.term);
   std::size_t held = 0;
   for (const auto& [first, entries] : runs_) {
-    const auto end = first + entries.size();
-    const auto begin = std::max(first, next(log.point.index));
-    held += end > begin ? distance(begin, end) : 0;
+    held += entries.end() - std::ranges::upper_bound(entries, log.point.index, {}, &placed::last);
   }
-  log.places.reserve(held);
+  log.entries.reserve(held);
   for (auto& [first, entries] : runs_) {
     if (auto wrong = finish_run(first, entries, log); !wrong.empty()) return wrong;
     run().swap(entries);
@@ -107,7 +109,7 @@ std::string replayed_group::finish(group_log& log) {
   }
   // Raft §5.1: a member's term is at least that of each of its entries. A lower one means that the
   // hard state, and with it a vote, was lost.
-  const auto last_term = log.places.size() == 0 ? raft::term{} : log.term_at(log.last());
+  const auto last_term = log.entries.empty() ? raft::term{} : log.term_at(log.last());
   if (log.hard.term < last_term) {
     return "the hard state has term " + to_string(log.hard.term) + ", below term " +
            to_string(last_term) + " of the last entry";
@@ -155,10 +157,10 @@ bool log_replay::add_record(segment_number segment, std::size_t body_at, log_rec
     if (!entry || entry->count >= distance(index, log_index::max())) return false;
     const entry_place place{segment, static_cast<std::uint32_t>(body_at + entry->at),
                             static_cast<std::uint32_t>(entry->encoded.size())};
-    for (const auto last = index + entry->count; index < last;) {
-      index = next(index);
-      is_new ? group.append(index, record.term, place) : group.copy(index, record.term, place);
-    }
+    const auto first = next(index);
+    index = index + entry->count;
+    const placed_entry placed{index, place};
+    is_new ? group.append(first, record.term, placed) : group.copy(first, record.term, placed);
     if (!entry->is_configuration) continue;
     auto decoded = codec::decode_entry(raft::bytes(std::string(entry->encoded)));
     if (!decoded || !(*decoded)->peers) return false;

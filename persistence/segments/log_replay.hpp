@@ -28,8 +28,8 @@ class replayed_group {
                    std::uint32_t bytes);
   void forget_from(raft::log_index first);
   /// Behind the last one, or anywhere above it.
-  void append(raft::log_index index, raft::term term, const entry_place& place);
-  void copy(raft::log_index index, raft::term term, const entry_place& place);
+  void append(raft::log_index first, raft::term term, const placed_entry& e);
+  void copy(raft::log_index first, raft::term term, const placed_entry& e);
   void set_peers(raft::log_index index, raft::configuration peers);
 
   /// Brings `log` to what was replayed, and empties this. The answer says what is wrong with it,
@@ -37,16 +37,15 @@ class replayed_group {
   std::string finish(group_log& log);
 
  private:
-  struct placed {
+  struct placed : placed_entry {
     raft::term term;
-    entry_place place;
   };
-  using run = std::vector<placed>;
+  using run = std::vector<placed>;  ///< never empty
 
   std::string finish_run(raft::log_index first, const run& entries, group_log& log);
 
-  group_log head_;  ///< hard state, point and replica record
-  std::map<raft::log_index, run> runs_;
+  group_log head_;                       ///< hard state, point and replica record
+  std::map<raft::log_index, run> runs_;  ///< by their first index
   std::map<raft::log_index, raft::configuration> configurations_;
 };
 

@@ -160,8 +160,8 @@ void log_staging::add_entry(const raft::entry& e) {
   const auto at = append_run_entry(e, frame_);
   const entry_place place{0, static_cast<std::uint32_t>(at),
                           static_cast<std::uint32_t>(frame_.size() - at)};
-  places_.insert(places_.end(), e.count, place);
-  changes_.back().count += e.count;
+  places_.push_back({e.last(), place});
+  ++changes_.back().count;
 }
 
 void log_staging::add_run(raft::group_id group, group_log& log,
@@ -210,12 +210,12 @@ std::string_view log_staging::seal(std::uint64_t number, segment_salt salt) {
 }
 
 void log_staging::apply(log_contents& to, segment_number segment, std::uint64_t at) {
-  for (auto& place : places_) {
+  for (auto& [last, place] : places_) {
     place.segment = segment;
     place.at += static_cast<std::uint32_t>(at);
   }
   for (auto& c : changes_) {
-    const auto places = std::span<const entry_place>(places_).subspan(c.first_place, c.count);
+    const auto places = std::span<const placed_entry>(places_).subspan(c.first_place, c.count);
     switch (c.kind) {
       case log_record::hard_state:
         to.set_hard(*c.log, c.hard, segment);

@@ -80,7 +80,7 @@ class log_staging {
   std::string frame_;
   std::vector<change> changes_;
   std::vector<raft::group_id> erased_;  ///< by this frame
-  std::vector<entry_place> places_;     ///< for each index of all runs, relative to the frame
+  std::vector<placed_entry> places_;    ///< of the entries of all runs, relative to the frame
 };
 
 }  // namespace troupe::persistence

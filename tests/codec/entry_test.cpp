@@ -29,7 +29,7 @@ std::uint64_t documented_checksum(const raft::entry& e) {
   if (e.peers) {
     covered += codec::encode_configuration(*e.peers);
   }
-  if (e.count > 1) covered += big_endian(e.count).substr(4);
+  if (e.count > 1) covered += big_endian(e.count).substr(e.type == raft::entry_type::leap ? 0 : 4);
   return XXH3_64bits(covered.data(), covered.size());
 }
 
@@ -90,6 +90,23 @@ TEST_CASE("a bundle has the documented bytes and checksum") {
   CHECK(samples::to_hex(codec::encode_entry(*e)) ==
         "9702070e02cf" + samples::to_hex(big_endian(documented_checksum(*e))) +
             "c409" "000161" "0000" "00026263" "03");
+}
+
+TEST_CASE("a leap has the documented bytes and checksum, and no data") {
+  // On the wire and on disk: do not change.
+  raft::entry e = *samples::no_op_entry(7, 14);
+  e.type = raft::entry_type::leap;
+  e.count = 1ULL << 50U;
+  const auto record = codec::encode_entry(e);
+  CHECK(samples::to_hex(record) == "9702070e09cf" +
+                                       samples::to_hex(big_endian(documented_checksum(e))) +
+                                       "c400cf0004000000000000");
+  CHECK(codec::decode_entry(raft::bytes(record)).value()->count == e.count);
+  e.count = raft::adopted_number_limit;
+  CHECK(refusal_of(codec::encode_entry(e)).starts_with("entry.count"));
+  e.count = 2;
+  e.data = raft::bytes(std::string(4, '\0'));
+  CHECK(refusal_of(codec::encode_entry(e)).starts_with("entry.count"));
 }
 
 TEST_CASE("a bundle whose count or type does not fit its data is rejected") {

@@ -20,13 +20,13 @@ void demand_agreement(const group_log& log) {
   std::uint64_t bytes = 0;
   auto term = raft::term{};
   auto index = log.point.index;
-  for (std::size_t i = 0; i < log.places.size(); ++i) {
-    index = next(index);
-    fuzz::demand(log.holds(index), "every entry has a place");
+  for (const auto& [last, place] : log.entries.all()) {
+    fuzz::demand(last > index, "every entry covers an index");
+    fuzz::demand(log.term_at(next(index)) == log.term_at(last), "an entry has one term");
+    index = last;
     fuzz::demand(log.term_at(index) >= term, "terms do not fall");
     term = log.term_at(index);
-    const bool is_same_bundle = i > 0 && log.places[i] == log.places[i - 1];
-    if (!is_same_bundle) bytes += log.places[i].bytes + entry_prefix_bytes;
+    bytes += place.bytes + entry_prefix_bytes;
   }
   fuzz::demand(index == log.last(), "the log ends behind its last entry");
   fuzz::demand(bytes == log.entry_bytes, "the bytes of a log are those of its entries");

@@ -85,6 +85,33 @@ class RescueTest(unittest.TestCase):
         self.assert_has("before", *lost)
         self.assert_has("after", *lost)
 
+    def test_a_version_that_only_the_lost_nodes_knew_is_not_issued_again(self):
+        def put(node):
+            client = node.client()
+            self.addCleanup(client.close)
+            return client.request("PUT", kv_target("lock"), b"mine").version()
+
+        def lose_writes_and_rescue(left, lost):
+            left.terminate()
+            issued = max(wait_until(lambda: put(lost[0]), "a write") for _ in range(20))
+            self.lose(*lost)
+            left.start()
+            self.await_loss(left)
+            self.rescue()
+            self.assertGreater(put(left), issued)
+
+        left, *lost = self.begin()
+        self.put("before", left)
+        lose_writes_and_rescue(left, lost)
+        # The next survivor gets the leap from the log, and the second rescue has to pass it.
+        for node in lost:
+            node.lose_data()
+            node.start("--join")
+            self.ask("member", "add", str(node.id), node.peer_address, "--promote")
+        self.cluster.wait_ready()
+        lose_writes_and_rescue(lost[0], [left, lost[1]])
+        self.assert_has("before", lost[0])
+
     def test_two_nodes_of_five_keep_what_either_has(self):
         behind, ahead, *lost = self.begin(5)
         behind.terminate()

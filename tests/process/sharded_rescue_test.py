@@ -96,6 +96,7 @@ class ShardedRescueTest(unittest.TestCase):
         behind.kill()
         bank.transfer_between_all(first)
         bank.audit(first)
+        issued = cluster.leader_of("bank:2").group("bank:2")["last"]
         for node in lost:
             node.kill()
         behind.start()
@@ -116,6 +117,8 @@ class ShardedRescueTest(unittest.TestCase):
                          ["bank:2"])
         shown = cluster.wait_converged()
         self.assertEqual((shown["mode"], self.node_ids(cluster)), ("paused", [1, 2, 3]))
+        wait_until(lambda: first.group("bank:2")["applied"] > issued + 1_000_000,
+                   "the recreated shard is beyond the indexes of the lost one")
         done = cluster.try_ctl("rescue")
         self.assertIn(b"nothing to do", done.stdout)
         self.assertIn(b"placement resume", done.stderr)

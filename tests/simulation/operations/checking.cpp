@@ -28,6 +28,12 @@ std::string listed(const std::vector<raft::node_id>& ids) {
   return "(" + text + ")";
 }
 
+/// Entries are shared, never copied, so those of two leaders always differ. Only a leap is cut into
+/// new ones.
+bool is_same_entry(const raft::entry_ptr& a, const raft::entry_ptr& b) {
+  return a == b || (b && a->type == raft::entry_type::leap && *a == *b);
+}
+
 }  // namespace
 
 machine* cluster::leader_of(std::uint32_t group) {
@@ -104,8 +110,7 @@ void cluster::check_applied(const machine& m, std::uint32_t group, const raft::e
     const auto what = e->peers ? happening::change_committed : happening::write_acknowledged;
     story_.note(what, m.address + 1, group, e->index.value(), e->term.value());
   }
-  // Entries are shared, never copied, so those of two leaders always differ.
-  require(entries.at(e->index.value() - 1) == e,
+  require(is_same_entry(entries.at(e->index.value() - 1), e),
           "no acknowledged entry is replaced: the cluster does not split");
 }
 
@@ -161,7 +166,7 @@ void cluster::check_processes() const {
 void cluster::forget_beyond(const machine& survivor, std::uint32_t group) {
   auto& entries = chosen.at(group);
   const auto& log = survivor.disk.replicas.at(group).log;
-  std::erase_if(entries, [&](const auto& e) { return e != log.at(e->index); });
+  std::erase_if(entries, [&](const auto& e) { return !is_same_entry(e, log.at(e->index)); });
 }
 
 std::string cluster::describe() const {

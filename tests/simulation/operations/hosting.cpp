@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "raft/bundle.hpp"
 #include "tests/simulation/operations/cluster.hpp"
 
 namespace troupe::simulation::operations {
@@ -191,10 +192,10 @@ void cluster::flush(machine& m, std::uint32_t group) {
 }
 
 void cluster::apply(machine& m, std::uint32_t group, const raft::entry_ptr& e) {
-  check_applied(m, group, e);
+  for (auto i = e->index; i <= e->last(); i = next(i)) check_applied(m, group, part_of(e, i, i));
   auto& stored = m.disk.replicas.at(group);
-  stored.applied = e->index;
-  m.running->replicas.at(group).core->applied(e->index);
+  stored.applied = e->last();
+  m.running->replicas.at(group).core->applied(e->last());
   if (e->peers) {
     stored.applied_peers = *e->peers;
     stored.applied_peers_index = e->index;

@@ -128,8 +128,9 @@ void world::rescue() {
     cluster_.forget_beyond(best, group);
     auto& log = log_of(best.id);
     const auto peers = raft::survivors_of(log.peers_at(log.last()), lost_, best.id);
-    log.perform(
-        raft::forced_configuration(log.hard(), log.last(), peers, cluster_.book_of(best, peers)));
+    constexpr std::uint64_t leap_count = 3;  // the model keeps something for each index
+    log.perform(raft::forced_configuration(log.hard(), log.last(), log.last() + leap_count, peers,
+                                           cluster_.book_of(best, peers)));
     story_.note(happening::rescued, best.address + 1, group, peers.voters.size());
     cluster_.start(best);
   }
