@@ -88,7 +88,6 @@ node_options node_options_from(const apps::trouped_options& o) {
   n.zone = o.zone;
   n.weight = o.weight;
   n.begin_incomplete = o.begin_incomplete;
-  n.refuses_old_copies = true;
   n.level_max = o.level_max;
   n.election_priority = o.election_priority;
   n.quiesce_after = std::chrono::milliseconds(o.quiesce_after_ms);

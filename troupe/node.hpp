@@ -93,8 +93,9 @@ struct node_options {
   /// for the PEM files {.authority, .certificate, .key}; see docs/how-to/tls.md.
   tls_ptr tls{};
   /// Reject a data directory that was restored from an old copy, unless other nodes can bring it up
-  /// to date. Otherwise it is treated as moved. troupe::server sets this.
-  bool refuses_old_copies = false;
+  /// to date or it has the file `accept-copy`. If false, such a directory is treated as moved,
+  /// which can lose acknowledged writes.
+  bool refuses_old_copies = true;
   /// Distinguishes programs that must not share a cluster although they use the same group names.
   /// It is recorded in the data directory, and nodes with another variant are rejected. Clients do
   /// not give it. troupe::server sets it to "without Nacos" or leaves it empty.

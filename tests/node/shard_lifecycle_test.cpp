@@ -208,7 +208,7 @@ TEST_CASE("shard lifecycle: a shard that moved to a node after its copy is marke
 }
 
 TEST_CASE("shard lifecycle: an app is created although all nodes run on copies") {
-  cluster nodes(3);
+  cluster nodes(3, {"counter"}, [](node_options& o) { o.refuses_old_copies = false; });  // as moved
   std::map<raft::node_id, std::string> paths;
   for (auto& [id, n] : nodes.nodes()) {
     auto& inside = n->inside();
