@@ -9,6 +9,7 @@
 #include "actors/applying/monitored_state.hpp"
 #include "codec/feature.hpp"
 #include "codec/missing_value.hpp"
+#include "codec/session_errors.hpp"
 #include "codec/time_stamp.hpp"
 #include "persistence/apply_records.hpp"
 #include "persistence/group_agreement.hpp"
@@ -57,7 +58,7 @@ error_code code_of(session_answer::outcome how) {
     case session_answer::outcome::limited:
       return error_code::overloaded;
     case session_answer::outcome::not_kept:
-      return error_code::too_large;
+      return error_code::outcome_unknown;
     case session_answer::outcome::too_late:
       return error_code::invalid_argument;
     default:
@@ -72,14 +73,20 @@ reply to_reply(const session_answer& a) {
     r.term = a.term;
     return r;
   }
-  reply r = reply::refused(a.text);
+  reply r = reply::refused(codec::stored_rejection_message(a.code, a.text));
   r.code = code_of(a.how);
+  r.reason = a.reason;
   return r;
 }
 
-session_answer to_answer(const command& c, const reply& r) {
+session_answer to_answer(const command& c, const reply& r, codec::group_level level) {
   const auto how = r.success ? session_answer::outcome::applied : session_answer::outcome::refused;
-  return {how, r.success ? r.data : r.error, c.index, c.term};
+  session_answer a{how, r.success ? r.data : r.error, c.index, c.term};
+  if (!r.success && codec::supports(level, codec::feature::exact_retries)) {
+    a.code = r.code;
+    a.reason = r.reason;
+  }
+  return a;
 }
 
 reply decide(const command& c, persistence::state_write& write, const command_applier& apply) {
@@ -104,7 +111,7 @@ reply decide(const command& c, persistence::state_write& write, const command_ap
   if (const auto* answered = std::get_if<session_answer>(&decided)) return to_reply(*answered);
   auto r = apply_plain({c.index, c.term, sent->command, false, c.version, c.level, c.time}, write,
                        apply);
-  known.remember(header, to_answer(c, r));
+  known.remember(header, to_answer(c, r, level));
   return r;
 }
 

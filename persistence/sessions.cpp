@@ -1,7 +1,7 @@
 // sessions: see the header. Records, all numbers in big-endian order; on disk: do not change.
 //   "st"                        clock(8) count(8) due(8), and with measured time: term(8) stamp(8)
 //   "ss" client(8)              ttl(8) used(8) due(8) acked(8) sequence(8)…
-//   "sa" client(8) sequence(8)  outcome(1) index(8) term(8) text
+//   "sa" client(8) sequence(8)  outcome(1) index(8) term(8), with outcome 6 code(2) reason(1), text
 //   "se" due(8) client(8)       nothing; when to look whether the session has expired
 //
 // A command must not cost a scan: a session's place in the order of expiry is moved only when its
@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "codec/invariant.hpp"
+#include "codec/session_errors.hpp"
 #include "persistence/big_endian.hpp"
 
 namespace troupe::persistence {
@@ -22,6 +23,8 @@ constexpr std::size_t field_bytes = sizeof(std::uint64_t);
 constexpr std::string_view table_key = "st";
 /// At one command; more than one a command, so that they never pile up.
 constexpr std::size_t expired_at_once = 4;
+/// The stored outcome of a rejection that has a code or a reason of its own.
+constexpr char refused_with_code = 6;
 
 std::string key_of(std::string_view kind, std::uint64_t first) {
   std::string key(kind);
@@ -36,22 +39,35 @@ std::string key_of(std::string_view kind, std::uint64_t first, std::uint64_t sec
 }
 
 std::string encode_answer(const session_answer& a) {
-  std::string out(1, static_cast<char>(a.how));
+  const bool has_code = a.how == session_answer::outcome::refused &&
+                        (a.code != error_code::refused || a.reason != error_reason::unspecified);
+  std::string out(1, has_code ? refused_with_code : static_cast<char>(a.how));
   append_big_endian(out, a.index.value());
   append_big_endian(out, a.term.value());
+  if (has_code) {
+    append_big_endian(out, static_cast<std::uint16_t>(a.code));
+    out.push_back(static_cast<char>(a.reason));
+  }
   return out + a.text;
 }
 
 session_answer decode_answer(std::string_view record) {
   session_answer a;
   constexpr std::size_t fixed = 1 + 2 * field_bytes;
-  if (record.size() < fixed) {
+  const bool has_code = record.starts_with(refused_with_code);
+  const auto text_start = fixed + (has_code ? sizeof(error_code) + sizeof(error_reason) : 0);
+  if (record.size() < text_start) {
     return {session_answer::outcome::not_kept, "the stored answer is damaged", {}, {}};
   }
   a.how = static_cast<session_answer::outcome>(record[0]);
   a.index = raft::log_index{read_big_endian<std::uint64_t>(record, 1)};
   a.term = raft::term{read_big_endian<std::uint64_t>(record, 1 + field_bytes)};
-  a.text = record.substr(fixed);
+  if (has_code) {
+    a.how = session_answer::outcome::refused;
+    a.code = static_cast<error_code>(read_big_endian<std::uint16_t>(record, fixed));
+    a.reason = static_cast<error_reason>(record[fixed + sizeof(error_code)]);
+  }
+  a.text = record.substr(text_start);
   return a;
 }
 
@@ -237,10 +253,7 @@ session_decision sessions::decide(const codec::session_header& h, table& t) {
     r = r ? find(h.client) : r;
   }
   if (!r) {
-    return session_answer{outcome::expired,
-                          "session " + std::to_string(h.client) + " is not known, or no longer",
-                          {},
-                          {}};
+    return session_answer{outcome::expired, codec::unknown_session_message(h.client), {}, {}};
   }
   const bool is_stored =
       std::find(r->sequences.begin(), r->sequences.end(), h.sequence) != r->sequences.end();
@@ -280,7 +293,8 @@ void sessions::remember(const codec::session_header& h, const session_answer& an
     kept.text.resize(limits_.answer_bytes_max);  // the beginning of a reason is a reason
   } else if (is_too_long) {
     kept.how = session_answer::outcome::not_kept;
-    kept.text = "the command was applied; its answer of " + std::to_string(answer.text.size()) +
+    kept.text = std::string(codec::applied_without_reply) + "; its answer of " +
+                std::to_string(answer.text.size()) +
                 " bytes is not kept for a second time, at most " +
                 std::to_string(limits_.answer_bytes_max);
   }

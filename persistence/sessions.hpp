@@ -37,6 +37,8 @@ struct session_answer {
   std::string text;
   raft::log_index index;  ///< of the entry that was applied
   raft::term term;
+  error_code code = error_code::refused;  ///< these two are the processor's, if it has refused
+  error_reason reason = error_reason::unspecified;
 };
 
 /// Replicas must agree on them: not to be changed in a running cluster.

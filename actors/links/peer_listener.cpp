@@ -16,6 +16,7 @@
 #include "codec/address.hpp"
 #include "codec/cluster_name.hpp"
 #include "codec/group_name.hpp"
+#include "codec/session_errors.hpp"
 #include "persistence/descriptor_share.hpp"
 
 namespace troupe::actors {
@@ -129,9 +130,12 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   }
 
   static codec::request_reply too_large(const codec::request_reply& r) {
-    return refusal(r.id, error_code::too_large,
-                   "the response has " + std::to_string(r.data.size()) + " bytes, at most " +
-                       std::to_string(codec::payload_bytes_max) + " are allowed");
+    const auto why = "the response has " + std::to_string(r.data.size()) + " bytes, at most " +
+                     std::to_string(codec::payload_bytes_max) + " are allowed";
+    // Only the response to a command has a term.
+    if (r.term.is_none()) return refusal(r.id, error_code::too_large, why);
+    return refusal(r.id, error_code::outcome_unknown,
+                   std::string(codec::applied_without_reply) + ", but " + why);
   }
 
   static constexpr std::chrono::milliseconds hello_timeout{5000};

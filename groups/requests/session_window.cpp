@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "actors/deadline.hpp"
+#include "codec/session_errors.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -24,9 +25,10 @@ bool session_retries(error_code code) {
 }
 
 /// All other errors describe only one attempt.
-bool describes_command(error_code code) {
-  return code == error_code::refused || code == error_code::too_large ||
-         code == error_code::invalid_argument;
+bool describes_command(const error& why) {
+  return (why.code == error_code::refused && !codec::is_access_denial(why.message)) ||
+         (why.code == error_code::outcome_unknown &&
+          why.message.starts_with(codec::applied_without_reply));
 }
 
 result timed_out_in_window() {
@@ -46,10 +48,18 @@ std::optional<session_window::completed> session_window::on_result(std::uint64_t
                                                                    time_point now) {
   auto& command = commands_.at(sequence - oldest_);
   if (r) return finish(command, std::move(r));
+  if (auto stored = codec::stored_rejection_in(r.error())) {
+    return finish(command, raft::unexpected(*std::move(stored)));
+  }
+  if (describes_command(r.error())) return finish(command, std::move(r));
   const auto code = r.error().code;
   const bool is_out_of_order =
       code == error_code::overloaded && r.error().message == codec::session_out_of_order;
-  if (!is_out_of_order && !session_retries(code)) return finish(command, std::move(r));
+  if (!is_out_of_order && !session_retries(code)) {
+    // If the error is the processor's own, it is stored now, and one more attempt shows that.
+    const bool rechecks = command.may_be_applied && !std::exchange(command.was_rechecked, true);
+    if (!rechecks) return give_up(command, std::move(r));
+  }
   command.may_be_applied = command.may_be_applied || code == error_code::outcome_unknown;
 
   // Only the command that failed first backs off. The later ones follow it.
@@ -57,7 +67,7 @@ std::optional<session_window::completed> session_window::on_result(std::uint64_t
   const auto pause =
       failed_first && !is_out_of_order ? command.pauses.next() : std::chrono::milliseconds{0};
   if (command.deadline <= now + pause) {
-    return finish(command, is_out_of_order ? timed_out_in_window() : std::move(r));
+    return give_up(command, is_out_of_order ? timed_out_in_window() : std::move(r));
   }
   if (failed_first) {
     command.state = is_out_of_order ? phase::blocked : phase::paused;
@@ -78,7 +88,7 @@ std::optional<session_window::completed> session_window::on_timer(const timer& f
   } else if (command.state == phase::sent || command.state == phase::stranded) {
     command.deadline = time_point::min();  // the attempt in flight is the last
   } else {
-    return finish(command, timed_out_in_window());
+    return give_up(command, timed_out_in_window());
   }
   return std::nullopt;
 }
@@ -139,13 +149,17 @@ void session_window::rewind_after(std::uint64_t sequence) {
   }
 }
 
-session_window::completed session_window::finish(pending& command, result r) {
-  if (!r && command.may_be_applied && !describes_command(r.error().code)) {
+session_window::completed session_window::give_up(pending& command, result r) {
+  if (command.may_be_applied) {
     r = raft::unexpected(
         error{error_code::outcome_unknown,
               "an attempt was lost, and the last one failed with: " + r.error().message,
               {}});
   }
+  return finish(command, std::move(r));
+}
+
+session_window::completed session_window::finish(pending& command, result r) {
   completed last{std::exchange(command.done, nullptr), std::move(r)};
   command.state = phase::finished;
   command.entry = {};

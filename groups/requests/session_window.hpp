@@ -78,11 +78,14 @@ class session_window {
     phase state = phase::ready;
     bool has_deadline_timer = false;
     bool may_be_applied = false;  ///< the outcome of an attempt is unknown
+    bool was_rechecked = false;   ///< an attempt has asked whether an error is its stored reply
   };
 
   [[nodiscard]] raft::bytes encode(std::uint64_t sequence, std::string_view command) const;
   attempt start_attempt(std::uint64_t sequence, time_point now);
   void rewind_after(std::uint64_t sequence);
+  /// `r` is from one attempt, so it cannot rule out that a lost one was applied.
+  completed give_up(pending& command, result r);
   completed finish(pending& command, result r);
 
   codec::session_header header_;

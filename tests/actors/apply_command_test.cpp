@@ -114,4 +114,34 @@ TEST_CASE("a session command needs its predecessor only from level 5, and only i
   CHECK(r.apply_in_session({.client = 1, .sequence = 1, .acked = 1, .ttl_ms = ttl}) != "applied");
 }
 
+TEST_CASE("a session stores a rejection's code and reason only from level 8") {
+  using namespace std::string_literals;
+  const auto level = GENERATE(codec::group_level::level_7, codec::group_level::level_8);
+  const bool is_exact = level == codec::group_level::level_8;
+  replica r;
+  persistence::agree(r.write->own(), {level, 1});
+  REQUIRE(r.apply_in_session({}) == "applied");
+  const raft::bytes data(codec::encode_session({.client = 1, .sequence = 1, .acked = 1}, ""));
+  const auto send = [&] {
+    return actors::apply_command({raft::log_index{++r.last}, raft::term{1}, data, true}, *r.write,
+                                 [](const command&, persistence::state_batch&) {
+                                   auto rejection = reply::refused("quota");
+                                   rejection.code = error_code::overloaded;
+                                   rejection.reason = error_reason::rejected;
+                                   return rejection;
+                                 });
+  };
+  CHECK(send().code == error_code::overloaded);
+
+  const auto one = "\0\0\0\0\0\0\0\1"s;
+  const auto position = "\0\0\0\0\0\0\0\2"s + one;
+  CHECK(r.write->own().get("sa" + one + one) ==
+        (is_exact ? "\6" + position + "\0\3\1quota"s : "\1" + position + "quota"));
+
+  const auto again = send();
+  CHECK(again.code == error_code::refused);
+  CHECK(again.error == (is_exact ? "session: stored code 3: quota" : "quota"));
+  CHECK(again.reason == (is_exact ? error_reason::rejected : error_reason::unspecified));
+}
+
 }  // namespace apply_command_test

@@ -60,6 +60,66 @@ struct scripted_session {
   session::opened opened;
 };
 
+/// A command is "CODE", which it rejects with that code, or "#BYTES", the size of its reply.
+class picky : public counter {
+ public:
+  picky() : counter("picky") {}
+  reply apply(const command& c, state_batch& /*batch*/) override { return reply_to(c.data.view()); }
+  [[nodiscard]] reply query(std::string_view request, const state_view& /*view*/) const override {
+    return reply_to(request);
+  }
+
+ private:
+  static reply reply_to(std::string_view text) {
+    if (text.starts_with('#')) {
+      return reply::ok(std::string(std::stoul(std::string(text.substr(1))), 'x'));
+    }
+    auto r = reply::refused("not today");
+    r.code = static_cast<error_code>(std::stoi(std::string(text)));
+    r.reason = error_reason::rejected;
+    return r;
+  }
+};
+
+/// Loses the first attempt of the first command, either before or after the group has applied it.
+class losing_backend : public group_backend {
+ public:
+  losing_backend(group real, bool arrives) : real_(std::move(real)), arrives_(arrives) {}
+
+  void propose(const std::string& /*group*/, raft::bytes entry, const propose_options& options,
+               completion done) override {
+    if (codec::decode_session(entry)->header.client == 0 || attempts++ > 0) {
+      return real_.propose(entry, options, std::move(done));
+    }
+    const auto lose = [done](const result&) {
+      done(raft::unexpected(error{error_code::outcome_unknown, "lost", {}}));
+    };
+    arrives_ ? real_.propose(entry, options, lose) : lose(response{});
+  }
+  void query(const std::string&, raft::bytes, const query_options&, completion) override {}
+
+  std::atomic<int> attempts{0};
+
+ private:
+  group real_;
+  bool arrives_;
+};
+
+/// A node with the group `picky`, and a native client.
+struct picky_cluster {
+  picky_cluster() {
+    REQUIRE(nodes.at(1).add(std::make_shared<picky>()).code == error_code::ok);
+    REQUIRE(eventually([&] {
+      return cluster::group_of(nodes.at(1), "picky").level == codec::newest_group_level;
+    }));
+    client_options there;
+    there.endpoints = {nodes.members().begin()->second};
+    remote = *client::connect(there);
+  }
+  cluster nodes{1, {}};
+  std::unique_ptr<client> remote;
+};
+
 constexpr std::chrono::milliseconds for_ever = std::chrono::milliseconds::max();
 
 }  // namespace
@@ -82,12 +142,60 @@ TEST_CASE("a session command with an infinite timeout keeps waiting") {
 TEST_CASE("after a lost attempt, no later error claims that the command was not applied") {
   const auto last =
       GENERATE(error_code::session_expired, error_code::overloaded, error_code::disk_full,
-               error_code::shutting_down, error_code::unknown_group, error_code::term_mismatch);
+               error_code::shutting_down, error_code::unknown_group, error_code::term_mismatch,
+               error_code::too_large, error_code::invalid_argument);
   INFO(name_of(last));
   CHECK(scripted_session({last}).propose(1min) == name_of(last));
   CHECK(scripted_session({error_code::outcome_unknown, last}).propose(1min) == "outcome_unknown");
   CHECK(scripted_session({error_code::outcome_unknown, error_code::refused}).propose(1min) ==
         "refused");
+}
+
+TEST_CASE("a permission that ends after a lost attempt leaves the outcome unknown") {
+  struct revoking_backend : scripted_backend {
+    using scripted_backend::scripted_backend;
+    void propose(const std::string& name, raft::bytes entry, const propose_options& options,
+                 completion done) override {
+      if (asked == 0) return scripted_backend::propose(name, entry, options, std::move(done));
+      done(raft::unexpected(error{error_code::refused, "authorization failed: no permission", {}}));
+    }
+  };
+  const auto backend = std::make_shared<revoking_backend>(std::vector{error_code::outcome_unknown});
+  const auto opened = session::open(group("orders", backend)).get();
+  CHECK(outcome_of(opened->propose("5")) == "outcome_unknown");
+  CHECK(outcome_of(opened->propose("6")) == "refused");
+}
+
+TEST_CASE("a retried session command gets the processor's own code, message and reason") {
+  const picky_cluster c;
+  for (const bool arrives : {true, false}) {
+    for (const auto code : {error_code::refused, error_code::overloaded, error_code::no_leader,
+                            error_code::too_large, error_code::session_expired}) {
+      const auto lossy = std::make_shared<losing_backend>(c.remote->group("picky"), arrives);
+      const auto opened = session::open(group("picky", lossy), {.timeout = patience}).get();
+      REQUIRE(opened);
+      const auto r =
+          opened->propose(std::to_string(static_cast<int>(code)), {.timeout = patience}).get();
+      REQUIRE_FALSE(r);
+      CHECK(r.error().code == code);
+      CHECK(r.error().message == "not today");
+      CHECK(r.error().reason == error_reason::rejected);
+    }
+  }
+}
+
+TEST_CASE("an applied command whose reply cannot be delivered has an unknown outcome") {
+  const picky_cluster c;
+  const auto direct = c.remote->group("picky");
+  CHECK(outcome_of(direct.propose("#17000000", {.timeout = patience})) == "outcome_unknown");
+  CHECK(outcome_of(direct.query("#17000000", {.timeout = patience})) == "too_large");
+
+  const auto lossy = std::make_shared<losing_backend>(direct, true);
+  const auto opened = session::open(group("picky", lossy), {.timeout = patience}).get();
+  REQUIRE(opened);
+  // It would never end if the session went on asking for that reply.
+  CHECK(outcome_of(opened->propose("#100000", {.timeout = for_ever})) == "outcome_unknown");
+  CHECK(outcome_of(opened->propose("#1", {.timeout = patience})) == "x");
 }
 
 TEST_CASE("every attempt of a session command carries its own expected term") {
