@@ -1,11 +1,11 @@
 #include "troupe/caf.hpp"
 
-#include <deque>
 #include <memory>
 #include <optional>
 #include <utility>
 
 #include "groups/requests/session_window.hpp"
+#include "node/session_sender.hpp"
 
 namespace troupe {
 namespace {
@@ -18,73 +18,72 @@ caf::response_promise make_promise(group_actor_handle::pointer self) {
   return self->make_response_promise<caf::response_promise>();
 }
 
-void respond(caf::response_promise& asked, result answer) {
-  if (answer) return asked.deliver(*std::move(answer));
-  asked.deliver(to_caf_error(std::move(answer).error()));
-}
-
-/// Holds back the commands that do not fit into a session's window, as a mailbox would.
-class session_backlog {
+/// Only the behaviour owns it, because its promises refer to the actor.
+class group_handle_state {
  public:
-  session_backlog(session through, std::shared_ptr<pending_calls> pending)
-      : session_(std::move(through)), pending_(std::move(pending)) {}
+  group_handle_state(caf::abstract_actor& handle, group to, std::optional<session> given)
+      : to_(std::move(to)),
+        pending_(handle),
+        commands_(to_, std::move(given), pending_, [this](caf::response_promise& asked, result r) {
+          respond(kind::command, asked, std::move(r));
+        }) {}
 
-  void add(const group_command& command, caf::response_promise asked) {
-    if (window_.size() + waiting_.size() >= commands_max) {
-      asked.deliver(to_caf_error(
-          {error_code::overloaded, "1024 commands of this handle are already pending", {}}));
-      return;
-    }
-    waiting_.emplace_back(command, std::move(asked));
-    advance();
+  void add(const group_command& c, caf::response_promise promise) {
+    auto start = [this, sent = c, arrived = call_queue::clock::now()](
+                     std::chrono::milliseconds left, caf::response_promise asked) mutable {
+      sent.options.timeout = left;
+      commands_.add(std::move(sent), arrived, std::move(asked));
+    };
+    queue_.add(
+        {kind::command, c.options.timeout, c.data.size(), std::move(promise), std::move(start)});
+  }
+
+  void add(const group_query& q, caf::response_promise promise) {
+    const auto is = q.options.after ? kind::waiting_query : kind::query;
+    auto start = [this, sent = q, is](std::chrono::milliseconds left,
+                                      caf::response_promise asked) mutable {
+      sent.options.timeout = left;
+      to_.query(sent.request, sent.options,
+                pending_.add(std::move(asked), [this, is](caf::response_promise& to, result r) {
+                  respond(is, to, std::move(r));
+                }));
+    };
+    queue_.add({is, q.options.timeout, q.request.size(), std::move(promise), std::move(start)});
+  }
+
+  void complete(const call_finished& finished) {
+    finished.respond();
+    queue_.advance();
   }
 
  private:
-  static constexpr std::size_t commands_max = 1024;
+  using kind = call_queue::kind;
 
-  void advance() {
-    for (; !window_.empty() && window_.front(); ++first_) window_.pop_front();
-    while (!waiting_.empty() && window_.size() < groups::session_window::commands_max) {
-      const auto finish = [this, number = first_ + window_.size()](caf::response_promise& asked,
-                                                                   result answer) {
-        respond(asked, std::move(answer));
-        window_[number - first_] = true;
-        advance();
-      };
-      auto& [command, asked] = waiting_.front();
-      window_.push_back(false);
-      session_.propose(command.data, command.options, pending_->add(std::move(asked), finish));
-      waiting_.pop_front();
-    }
+  void respond(kind was, caf::response_promise& asked, result r) {
+    queue_.finish(was, r ? error_code::ok : r.error().code);
+    if (r) return asked.deliver(*std::move(r));
+    asked.deliver(to_caf_error(std::move(r).error()));
   }
 
-  session session_;
-  std::shared_ptr<pending_calls> pending_;
-  std::deque<bool> window_;  ///< from the oldest command in flight: whether it has completed
-  std::size_t first_ = 0;    ///< the number of that command
-  std::deque<std::pair<group_command, caf::response_promise>> waiting_;
+  group to_;
+  pending_calls pending_;
+  call_queue queue_{groups::session_window::commands_max};
+  session_sender commands_;
 };
 
-/// Without a session, commands go straight to the group. Only the behaviour owns the promises,
-/// which refer to this actor.
 group_actor_handle::behavior_type make_handle(group_actor_handle::pointer self, group to,
-                                              const std::optional<session>& through) {
-  const auto pending = std::make_shared<pending_calls>(*self);
-  const auto ordered = through ? std::make_shared<session_backlog>(*through, pending) : nullptr;
+                                              const std::optional<session>& given) {
+  const auto state = std::make_shared<group_handle_state>(*self, std::move(to), given);
   return {
       [=](const group_command& c) -> caf::result<response> {
-        if (ordered) {
-          ordered->add(c, make_promise(self));
-        } else {
-          to.propose(c.data, c.options, pending->add(make_promise(self), respond));
-        }
+        state->add(c, make_promise(self));
         return caf::delegated<response>{};
       },
       [=](const group_query& q) -> caf::result<response> {
-        to.query(q.request, q.options, pending->add(make_promise(self), respond));
+        state->add(q, make_promise(self));
         return caf::delegated<response>{};
       },
-      [](const call_finished& finished) { finished.respond(); },
+      [=](const call_finished& finished) { state->complete(finished); },
   };
 }
 
@@ -100,7 +99,8 @@ group_actor_handle spawn_ordered_group_handle(caf::actor_system& system, const s
 
 caf::error to_caf_error(error e) {
   return {static_cast<std::uint8_t>(e.code), category(),
-          caf::make_message(std::move(e.message), std::move(e.leader))};
+          caf::make_message(std::move(e.message), std::move(e.leader),
+                            static_cast<std::uint8_t>(e.reason))};
 }
 
 error failure_of(const caf::error& e) {
@@ -109,10 +109,12 @@ error failure_of(const caf::error& e) {
     return {error_code::outcome_unknown, "the group's actor did not respond", {}};
   }
   error found{static_cast<error_code>(e.code()), {}, {}};
-  e.context().extract({[&](const std::string& message, const std::string& leader) {
-    found.message = message;
-    found.leader = leader;
-  }});
+  e.context().extract(
+      {[&](const std::string& message, const std::string& leader, std::uint8_t reason) {
+        found.message = message;
+        found.leader = leader;
+        found.reason = static_cast<error_reason>(reason);
+      }});
   return found;
 }
 

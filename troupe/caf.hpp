@@ -17,6 +17,7 @@
 #include "actors/apply_command.hpp"
 #include "groups/messages.hpp"
 #include "groups/processing/actor_replica.hpp"
+#include "node/call_queue.hpp"
 #include "node/pending_calls.hpp"
 #include "troupe/group.hpp"
 #include "troupe/node.hpp"
@@ -245,7 +246,7 @@ using group_answer = call_finished;
 /// A group as a typed actor, inside a node or a client.
 ///   accepts  group_command and group_query, and replies with a response or a caf::error
 ///   blocks   no
-///   limit    the group's own; further requests fail at once with overloaded
+///   limit    65,536 waiting requests of 256 MiB in total; further ones fail with overloaded
 using group_actor_handle =
     caf::typed_actor<caf::replies_to<group_command>::with<response>,
                      caf::replies_to<group_query>::with<response>, caf::reacts_to<group_answer>>;
@@ -253,12 +254,15 @@ using group_actor_handle =
 /// Spawns the handle in `system`, which may be the program's own. It runs until its last reference
 /// is dropped or it receives an exit message; in a node's system, it delays node::stop() until
 /// then. Give CAF's request() a longer timeout than the options, so the group's result comes first.
-/// Commands that are in flight together may be applied in any order.
+///
+/// Requests take effect in the order in which the handle receives them, also during a failover.
+/// Commands go through a session that the handle opens and renews. A query sees the commands before
+/// it, and none after it unless it has query_options::after. The timeout of a request that waits
+/// for its turn restarts whenever the group completes a command.
 group_actor_handle spawn_group_actor_handle(caf::actor_system& system, group to);
 
-/// The same, but each command becomes a session::propose(), with its order and errors. One sender's
-/// commands are therefore applied in the order sent. Queries do not wait for commands. Up to 1,024
-/// commands may be pending, and further ones fail with overloaded. Give the handle its own session.
+/// The same, but it uses only `through`, and its commands fail with session_expired once that has
+/// ended. Nothing else may use that session.
 group_actor_handle spawn_ordered_group_handle(caf::actor_system& system, const session& through);
 
 /// Converts the handle's caf::error. Any other error, such as a CAF timeout, is outcome_unknown.
@@ -287,63 +291,48 @@ struct caf_handle_of<Actor, list<Messages...>> {
     return self->template make_response_promise<caf::response_promise>();
   }
 
-  template <class Message>
-  static void call(pending_calls& pending, const ref<Actor>& to, const Message& message,
-                   std::chrono::milliseconds timeout, caf::response_promise promise) {
-    const auto respond = [](caf::response_promise& asked, auto r) {
-      if (!r) {
-        asked.deliver(to_caf_error(std::move(r).error()));
-      } else if constexpr (std::is_void_v<result_of<Message>>) {
-        asked.deliver(caf::make_message());
-      } else {
-        asked.deliver(*std::move(r));
-      }
-    };
-    to.call(message, {.timeout = timeout}, pending.add(std::move(promise), respond));
-  }
+  struct state {
+    pending_calls pending;
+    ref<Actor> to;
+    call_queue queue{1};  // an app has no sessions, which would order several commands
+
+    state(caf::abstract_actor& handle, ref<Actor> target)
+        : pending(handle), to(std::move(target)) {}
+
+    template <class Message>
+    void add(const Message& message, std::chrono::milliseconds timeout,
+             caf::response_promise promise) {
+      using kind = call_queue::kind;
+      constexpr auto is = ref<Actor>::template is_query<Message> ? kind::query : kind::command;
+      const auto respond = [this](caf::response_promise& asked, auto r) {
+        queue.finish(is, r ? error_code::ok : r.error().code);
+        if (!r) {
+          asked.deliver(to_caf_error(std::move(r).error()));
+        } else if constexpr (std::is_void_v<result_of<Message>>) {
+          asked.deliver(caf::make_message());
+        } else {
+          asked.deliver(*std::move(r));
+        }
+      };
+      const auto start = [this, message, respond](std::chrono::milliseconds left,
+                                                  caf::response_promise asked) {
+        to.call(message, {.timeout = left}, pending.add(std::move(asked), respond));
+      };
+      queue.add({is, timeout, 0, std::move(promise), start});
+    }
+  };
 
   static typename type::behavior_type make(typename type::pointer self, const ref<Actor>& to,
                                            std::chrono::milliseconds timeout) {
-    const auto pending = std::make_shared<pending_calls>(*self);
+    const auto own = std::make_shared<state>(*self, to);
     return {
-        [self, pending, to, timeout](const Messages& message) {
-          call(*pending, to, message, timeout, promise_of(self));
+        [self, own, timeout](const Messages& message) {
+          own->add(message, timeout, promise_of(self));
           return caf::delegated<result_of<Messages>>{};
         }...,
-        [pending](const call_finished& finished) { finished.respond(); },
-    };
-  }
-
-  static typename type::behavior_type make_ordered(typename type::pointer self,
-                                                   const ref<Actor>& to,
-                                                   std::chrono::milliseconds timeout) {
-    const auto pending = std::make_shared<pending_calls>(*self);
-    // The first call is in flight.
-    const auto calls = std::make_shared<std::deque<std::function<void()>>>();
-    const auto enqueue = [self, pending, to, timeout, calls](const auto& message) {
-      constexpr std::size_t calls_max = 1024;
-      auto promise = promise_of(self);
-      if (calls->size() == calls_max) {
-        promise.deliver(to_caf_error(
-            {error_code::overloaded,
-             "an ordered handle has at most " + std::to_string(calls_max) + " pending calls",
-             {}}));
-        return;
-      }
-      calls->emplace_back([pending, to, message, timeout, promise] {
-        call(*pending, to, message, timeout, promise);
-      });
-      if (calls->size() == 1) calls->front()();
-    };
-    return {
-        [enqueue](const Messages& message) {
-          enqueue(message);
-          return caf::delegated<result_of<Messages>>{};
-        }...,
-        [calls](const call_finished& finished) {
+        [own](const call_finished& finished) {
           finished.respond();
-          calls->pop_front();
-          if (!calls->empty()) calls->front()();
+          own->queue.advance();
         },
     };
   }
@@ -351,14 +340,18 @@ struct caf_handle_of<Actor, list<Messages...>> {
 
 /// A durable actor as a typed actor in this process.
 ///   accepts  the messages of Actor::api, and replies with the handler's result or a caf::error;
-///            see failure_of(). Calls that are in flight together may take effect in any order
+///            see failure_of()
 ///   blocks   no
-///   limit    the app's group's own; further requests fail at once with overloaded
+///   limit    65,536 waiting messages; further ones fail with overloaded
 template <class Actor>
 using caf_handle_type = typename caf_handle_of<Actor>::type;
 
 /// Spawns the handle, which lives like that of spawn_group_actor_handle(). Each message becomes a
 /// ref::call() with `timeout`; give CAF's request() a longer one.
+///
+/// Messages take effect in the order in which the handle receives them, so it has one command in
+/// flight at a time. Only one that failed with outcome_unknown may take effect after later ones.
+/// The timeout of a message that waits for its turn restarts whenever a command completes.
 template <class Actor>
 caf_handle_type<Actor> caf_handle(caf::actor_system& system, const ref<Actor>& to,
                                   std::chrono::milliseconds timeout = std::chrono::seconds{10}) {
@@ -367,16 +360,12 @@ caf_handle_type<Actor> caf_handle(caf::actor_system& system, const ref<Actor>& t
   });
 }
 
-/// Like caf_handle(), but makes one call at a time, so one sender's messages take effect in the
-/// order sent. Only a call that failed with outcome_unknown may take effect after later ones.
-/// `timeout` starts when a call's turn comes. Beyond 1,024 pending calls, the error is overloaded.
+/// Another name for caf_handle().
 template <class Actor>
 caf_handle_type<Actor> ordered_caf_handle(caf::actor_system& system, const ref<Actor>& to,
                                           std::chrono::milliseconds timeout = std::chrono::seconds{
                                               10}) {
-  return system.spawn([to, timeout](typename caf_handle_type<Actor>::pointer self) {
-    return caf_handle_of<Actor>::make_ordered(self, to, timeout);
-  });
+  return caf_handle(system, to, timeout);
 }
 
 }  // namespace troupe

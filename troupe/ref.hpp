@@ -30,6 +30,9 @@ class ref {
   /// The handler's return type without outcome<>.
   template <class Message>
   using result_of = durable::result_t<Actor, Message>;
+  /// Whether the message's handler is a query, and not a command.
+  template <class Message>
+  static constexpr bool is_query = durable::is_query<Actor, Message>;
   template <class T>
   using callback = std::function<void(outcome<T>)>;
 
@@ -55,7 +58,12 @@ class ref {
             callback<result_of<Message>> done) const {
     send(message, options, [done = std::move(done)](outcome<durable::encoded_reading> r) {
       if (!r) return done(raft::unexpected(std::move(r).error()));
-      done(durable::decode_value<result_of<Message>>(r->value));
+      auto value = durable::decode_value<result_of<Message>>(r->value);
+      if (value || is_query<Message>) return done(std::move(value));
+      done(raft::unexpected(
+          error{error_code::outcome_unknown,
+                "the command was applied, but its result cannot be read: " + value.error().message,
+                {}}));
     });
   }
   template <class Message>

@@ -56,17 +56,16 @@ TEST_CASE("a durable actor's CAF handle replies with results and rejections") {
   CHECK(seen == std::vector<std::string>{"appended", "refused: empty line", "first"});
 }
 
-TEST_CASE("a durable actor's ordered CAF handle keeps the order, and continues after a rejection") {
+TEST_CASE("a durable actor's CAF handle keeps the order, and continues after a rejection") {
   testing::cluster nodes(1, {});
   REQUIRE(nodes.at(1).add(app("notes").actors<notebook>()).code == error_code::ok);
   caf::actor_system_config config;
   caf::actor_system system{config};
   const caf::scoped_actor self{system};
-  const auto handle =
-      ordered_caf_handle(system, ref<notebook>(nodes.at(1), "notes", "n-1"), patience);
+  const auto spawn = GENERATE(&caf_handle<notebook>, &ordered_caf_handle<notebook>);
+  const auto handle = spawn(system, ref<notebook>(nodes.at(1), "notes", "n-1"), patience);
 
   for (const auto* line : {"a", "", "b", "c"}) caf::anon_send(handle, append{line});
-  // Through an unordered handle, this query would overtake the commands.
   std::string seen;
   self->request(handle, caf::infinite, lines{})
       .receive(
@@ -75,6 +74,26 @@ TEST_CASE("a durable actor's ordered CAF handle keeps the order, and continues a
           },
           [&](const caf::error& e) { seen = failure_of(e).message; });
   CHECK(seen == "abc");
+}
+
+namespace earlier {
+/// The same actor, as a client sees it that expects a result from `append`.
+struct notebook {
+  std::vector<append> content;
+  TROUPE_FIELDS(notebook, content)
+  using api = list<append>;
+  std::string on(context&, const append&) { return {}; }
+};
+}  // namespace earlier
+
+TEST_CASE("a command whose result the caller cannot read is not reported as rejected") {
+  testing::cluster nodes(1, {});
+  REQUIRE(nodes.at(1).add(app("notes").actors<notebook>()).code == error_code::ok);
+  const ref<earlier::notebook> other(nodes.at(1), "notes", "n-1");
+  const auto r = other.call(append{"a"}, {.timeout = patience}).get();
+  REQUIRE_FALSE(r);
+  CHECK(r.error().code == error_code::outcome_unknown);
+  CHECK(ref<notebook>(nodes.at(1), "notes", "n-1").call(lines{}).get()->size() == 1);
 }
 
 /// Appends each command to one key, and keeps a log of its hooks.
@@ -177,7 +196,7 @@ class dropping_backend : public group_backend {
   completion dropped_;
 };
 
-TEST_CASE("an ordered group handle keeps the order when a command is lost or finally fails") {
+TEST_CASE("a group handle keeps the order when a command is lost or finally fails") {
   const auto code = GENERATE(error_code::outcome_unknown, error_code::overloaded);
   testing::cluster nodes(1, {});
   REQUIRE(nodes.at(1).add(std::make_shared<journal>()).code == error_code::ok);
@@ -190,7 +209,9 @@ TEST_CASE("an ordered group handle keeps the order when a command is lost or fin
   REQUIRE(opened);
   caf::actor_system_config config;
   caf::actor_system system{config};
-  const auto handle = spawn_ordered_group_handle(system, *opened);
+  const bool has_own_session = GENERATE(true, false);
+  const auto handle = has_own_session ? spawn_group_actor_handle(system, lossy)
+                                      : spawn_ordered_group_handle(system, *opened);
 
   const auto command_of = [](std::string text) {
     return group_command{shared_bytes(std::move(text)), {.timeout = patience, .expected_term = {}}};
@@ -222,6 +243,7 @@ struct holding_backend : group_backend {
 TEST_CASE("a completion neither keeps a handle alive nor touches its system after it has ended") {
   const bool is_completed_first = GENERATE(true, false);
   const auto backend = std::make_shared<holding_backend>();
+  const result rejection = raft::unexpected(error{error_code::unknown_group, {}, {}});
   completion done;
   {
     caf::actor_system_config config;
@@ -231,14 +253,14 @@ TEST_CASE("a completion neither keeps a handle alive nor touches its system afte
     self->monitor(handle);
     caf::anon_send(handle, group_command{});
     done = backend->held.get_future().get();
-    is_completed_first ? done(response{}) : caf::anon_send_exit(handle, caf::exit_reason::kill);
+    is_completed_first ? done(rejection) : caf::anon_send_exit(handle, caf::exit_reason::kill);
     handle = nullptr;
     bool has_ended = false;
     self->receive([&](const caf::down_msg&) { has_ended = true; }, caf::after(patience) >> [] {});
     CHECK(has_ended);
     if (!has_ended) done = nullptr;
   }
-  if (done && !is_completed_first) done(response{});
+  if (done && !is_completed_first) done(rejection);
 }
 
 TEST_CASE("a processor stays on its node's threads when an actor of another system wakes it") {
