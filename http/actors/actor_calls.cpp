@@ -18,8 +18,9 @@ namespace troupe::http {
 
 namespace {
 
+/// The SDKs compare this text, and do not repeat such a call.
 constexpr std::string_view unsent_response =
-    "the command was applied, but its response cannot be sent: ";
+    "the command was applied, but its response is too large: ";
 
 /// A public handler, which keeps its schema alive.
 struct called_handler {
@@ -53,8 +54,8 @@ struct called_handler {
     } else if (described->is_query) {
       out = answer_of(text.error());
     } else {
-      // Status 413 would mean that the command was not applied.
-      out = answer_of(500, "too_large", std::string(unsent_response) + text.error().message);
+      // too_large would mean that the command was not applied.
+      out = answer_of(500, "outcome_unknown", std::string(unsent_response) + text.error().message);
     }
     out->headers.reserve(3);
     if (!reply.is_stale) out->headers.emplace_back("Troupe-Cursor", to_string(reply.cursor));

@@ -23,27 +23,37 @@ or_refusal<raft::bytes> bytes_of_typed(std::string_view text,
   return raft::bytes(std::move(*bytes));
 }
 
-/// The command has been applied already, so an error would make the client repeat it.
-std::string text_of_answer(std::string_view answer,
-                           const decltype(text_form::show_query_answer)& show) {
+/// A command has been applied by now, so its error must not be one that says otherwise.
+response unshown_answer(bool is_command, const std::string& why) {
+  if (!is_command) {
+    return answer_of({error_code::refused, "the response cannot be shown as text: " + why, {}});
+  }
+  return answer_of(500, "outcome_unknown",
+                   "the command was applied, but its response cannot be shown as text: " + why);
+}
+
+response shown_answer(std::string_view answer, const decltype(text_form::show_query_answer)& show,
+                      bool is_command) {
   try {
-    return show ? show(answer) : std::string(answer);
+    return {200,
+            show ? show(answer) : std::string(answer),
+            "text/plain; charset=utf-8",
+            {{"X-Content-Type-Options", "nosniff"}}};
   } catch (const std::exception& failed) {
-    return std::string("applied, but the response cannot be shown: ") + failed.what();
+    return unshown_answer(is_command, failed.what());
+  } catch (...) {
+    return unshown_answer(is_command, "the text_form threw an exception");
   }
 }
 
 /// With a `door`, the user must still be permitted when the response is sent.
 completion answer_as_text(const exchange_ptr& call, decltype(text_form::show_query_answer) show,
-                          const guard* door = nullptr) {
+                          bool is_command, const guard* door = nullptr) {
   return on_strand(
       call,
-      [call, door, show = std::move(show)](const troupe::response& r) {
+      [call, door, is_command, show = std::move(show)](const troupe::response& r) {
         if (door != nullptr && !door->confirm(call, need_of(call->request()))) return;
-        response shown{200,
-                       text_of_answer(r.data.view(), show),
-                       "text/plain; charset=utf-8",
-                       {{"X-Content-Type-Options", "nosniff"}}};
+        auto shown = shown_answer(r.data.view(), show, is_command);
         if (!r.index.is_none()) shown.headers.emplace_back("Troupe-Index", to_string(r.index));
         call->respond(std::move(shown));
       },
@@ -59,7 +69,7 @@ void call_command(const exchange_ptr& call, const group& to, const text_form& fo
   auto bytes = bytes_of_typed(call->request().body, form.read_command);
   if (!bytes) return call->respond(bytes.error());
   to.propose(std::move(*bytes), with_trace(call, options),
-             answer_as_text(call, form.show_command_answer));
+             answer_as_text(call, form.show_command_answer, true));
 }
 
 void call_query(const exchange_ptr& call, const group& to, const text_form& form,
@@ -76,7 +86,7 @@ void call_query(const exchange_ptr& call, const group& to, const text_form& form
   auto bytes = bytes_of_typed(query->values.find("text").value_or(""), form.read_query);
   if (!bytes) return call->respond(bytes.error());
   to.query(std::move(*bytes), *options,
-           answer_as_text(call, form.show_query_answer, options->after ? &door : nullptr));
+           answer_as_text(call, form.show_query_answer, false, options->after ? &door : nullptr));
 }
 
 /// Another node may have a kind that this one's program does not add, as during a rollout.

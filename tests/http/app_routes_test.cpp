@@ -378,9 +378,10 @@ TEST_CASE("a command whose response is too large as JSON is reported as applied"
   const auto call = call_sing(1'000);
   CHECK(call->received.status == 500);
   const auto failure = nlohmann::json::parse(call->received.body);
-  CHECK(failure.at("code") == "too_large");
+  CHECK(failure.at("code") == "outcome_unknown");
   CHECK(failure.at("retriable") == false);
-  CHECK_THAT(call->received.body, Catch::Contains("was applied") && Catch::Contains("8388608"));
+  CHECK_THAT(call->received.body, Catch::Contains("was applied, but its response is too large") &&
+                                      Catch::Contains("8388608"));
 }
 
 TEST_CASE("a response that is long as JSON is written on a worker, however short its bytes") {

@@ -248,6 +248,12 @@ class ErrorsTest(UnrulyCase):
                                 ("show tenant:new", "troupectl group create tenant:new")):
             self.assertRegex(self.ctl(cluster, "group", *command.split(), code=1), wanted)
 
+    def test_a_response_that_the_text_form_cannot_show_is_an_error(self):
+        cluster = self.start_unruly(1)
+        self.ctl(cluster, "group", "create", "garbled:a")
+        self.assertIn("cannot be shown", self.ctl(cluster, "group", "query", "garbled:a", code=1))
+        self.assertIn("was applied", self.ctl(cluster, "group", "call", "garbled:a", "x", code=4))
+
     def test_a_paused_node_gives_no_response_within_the_timeout(self):
         cluster = self.start_unruly(1)
         cluster.nodes[0].process.send_signal(signal.SIGSTOP)

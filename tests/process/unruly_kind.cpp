@@ -1,7 +1,7 @@
 // A server whose kind `tenant` misbehaves on request. While the file that the variable BROKEN names
 // exists, the factory throws for the keys that start with "throws", and does not return for those
 // that start with "hangs". The processor throws for the command "throw". The group `formless` has
-// no text form.
+// no text form, and that of the kind `garbled` throws for every response.
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
@@ -44,5 +44,8 @@ int main(int argc, char** argv) {
   troupe::server server(troupe::without_nacos);
   server.add(std::make_shared<thrower>());
   server.add_kind("tenant", make_thrower, troupe::text_form{.help = "any text"});
+  const auto garble = [](std::string_view) -> std::string { throw std::runtime_error("garbled"); };
+  server.add_kind("garbled", make_thrower,
+                  troupe::text_form{.show_command_answer = garble, .show_query_answer = garble});
   return server.run(argc, argv);
 }

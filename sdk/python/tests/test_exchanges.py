@@ -472,6 +472,18 @@ def test_an_unknown_outcome_is_not_reported_as_a_later_error():
     assert (failure.value.code, failure.value.retriable) == ("outcome_unknown", False)
 
 
+def test_a_command_whose_response_is_too_large_is_not_repeated():
+    body = {"code": "outcome_unknown", "retriable": False,
+            "message": "the command was applied, but its response is too large: 9 MiB"}
+    responses = [web.json_response(body, status=500), web.json_response("repeated")]
+
+    async def respond(request):
+        return responses.pop(0)
+
+    with pytest.raises(troupe.Error, match="^outcome_unknown.*too large"):
+        call(respond)
+
+
 @pytest.mark.parametrize("status, code, reported", [
     (403, "forbidden", "outcome_unknown"), (404, None, "outcome_unknown"),
     (422, "refused", "refused")])

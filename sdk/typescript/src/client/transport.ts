@@ -46,6 +46,7 @@ export interface Reply {
 
 const RETRIED = new Set(["no_leader", "not_leader", "overloaded", "shutting_down", "unreachable",
   "read_timed_out", "disk_full", "outcome_unknown"]);
+const TOO_LARGE_TO_SEND = "the command was applied, but its response is too large";
 /** A browser reports each as 0. */
 const REDIRECTS = new Set([0, 301, 302, 303, 307, 308]);
 /** Short at first, to leave a frozen node soon. It doubles, so that slow queries can finish. */
@@ -143,6 +144,8 @@ export class Transport {
         lacksToken = error instanceof TokenFunctionFailed;
         failure = failureOf(error, endpoint, request.isCommand === true && token !== undefined);
       }
+      // A repeat would get the same response, which the node cannot send.
+      if (failure.message.startsWith(TOO_LARGE_TO_SEND)) throw failure;
       let hasExpiredAgain = false;
       if (failure.code === "forbidden" && token !== undefined) {
         const before = rejected;

@@ -218,6 +218,19 @@ test("a redirected command can succeed, but an error leaves its outcome unknown"
   await assert.rejects(counter.call("add"), { code: "outcome_unknown" });
 });
 
+test("a command whose response is too large is not repeated", async (t) => {
+  const node = await FakeNode.start(t);
+  const message = "the command was applied, but its response is too large: 9 MiB";
+  let count = 0;
+  node.intercept = (request) => {
+    if (count++ === 0) request.respond({ ...failure("outcome_unknown"), message }, 500);
+    else request.respond(4);
+    return true;
+  };
+  const counter = clientOf(t, { endpoints: node.endpoint }).ref(Counter, "a");
+  await assert.rejects(counter.call("add"), { code: "outcome_unknown", message });
+});
+
 test("only one call fails when a proxy begins to reject batches", async (t) => {
   const { node, network, add } = await started(t);
   node.intercept = (request) =>

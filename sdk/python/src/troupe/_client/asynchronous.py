@@ -36,6 +36,7 @@ P = ParamSpec("P")
 R = TypeVar("R")
 TIMEOUT = timedelta(seconds=10)
 TOKEN_LIFETIME = timedelta(minutes=15)
+_TOO_LARGE_TO_SEND = "the command was applied, but its response is too large"
 # An attempt gets this long before another node is tried. That doubles for a slow query or link.
 _FIRST_ATTEMPT_SECONDS = 2.0
 # For an endpoint whose last response was no_leader. A proxy may choose the same node again.
@@ -225,7 +226,8 @@ class AsyncClient:
             try:
                 return await send(endpoint, allowed)
             except Error as error:
-                if not is_transient(error):
+                # A repeat would get the same response, which the node cannot send.
+                if not is_transient(error) or error.message.startswith(_TOO_LARGE_TO_SEND):
                     raise
                 if error.code == "no_leader":
                     leaderless.add(endpoint)
