@@ -186,6 +186,7 @@ void simulated_cluster::restore_in_place(std::uint32_t shard, int leader, checkp
 
 void simulated_cluster::rescue(std::uint32_t shard, int survivor) {
   auto state = *members(shard).at(survivor).save();
+  state.point.index = state.point.index + groups::index_margin;
   state.point.term = raft::term{state.point.term.value() + raft::rescue_term_leap};
   for (auto& [id, member] : members(shard)) {
     if (member.is_running()) member.kill();

@@ -73,7 +73,7 @@ TEST_CASE("a lease ends at its deadline, unless it is renewed") {
   replica.advance(1ms);
   CHECK(replica.query("holder door").data.empty());
   CHECK(replica.apply("release door 1").error == "the lease has ended");
-  CHECK(replica.apply("acquire door bob 1000").data == "3");
+  CHECK(std::stoll(replica.apply("acquire door bob 1000").data) > 1);
   CHECK(replica.query("changes 1").data == "2 expired door ann\n3 acquired door bob\n");
 }
 
@@ -86,11 +86,13 @@ TEST_CASE("no lease ends early and no change is missed, with a fast clock and ki
   cluster.set_clock_offset(cluster.leader(), 1h);
 
   lines expected;
+  long long last_token = 0;
   for (int round = 0; round < 6; ++round) {
     const auto owner = "owner-" + std::to_string(round);
     const auto asked_at = cluster.now();
-    const auto token = send(cluster, tenant, "acquire door " + owner + " 60000");
-    REQUIRE(token == std::to_string(expected.size() + 1));
+    const auto token = std::stoll(send(cluster, tenant, "acquire door " + owner + " 60000"));
+    REQUIRE(token > last_token);
+    last_token = token;
 
     const int leader = cluster.leader();
     cluster.kill(leader);
@@ -98,7 +100,7 @@ TEST_CASE("no lease ends early and no change is missed, with a fast clock and ki
     CHECK(send(cluster, tenant, "acquire door rival 1000") == "held by " + owner);
     if (round % 2 == 0) cluster.restart(leader);
 
-    expected.push_back(std::string(token).append(" acquired door ").append(owner));
+    expected.push_back(std::to_string(expected.size() + 1) + " acquired door " + owner);
     expected.push_back(std::to_string(expected.size() + 1) + " expired door " + owner);
     REQUIRE(cluster.run_until([&] { return feed->so_far().size() == expected.size(); }, 2min));
     CHECK(cluster.now() - asked_at >= 60s);
@@ -117,8 +119,8 @@ TEST_CASE("on real processes, each follower gets its tenant's changes until that
     const auto has = [&](std::size_t count) {
       return cluster.run_until([&] { return feed->so_far().size() >= count; }, 2min);
     };
-    CHECK(send(cluster, tenant, "acquire vault ann 3600000") == "1");
-    CHECK(send(cluster, tenant, "acquire door bob 2000") == "2");
+    const auto first_token = std::stoll(send(cluster, tenant, "acquire vault ann 3600000"));
+    CHECK(std::stoll(send(cluster, tenant, "acquire door bob 2000")) > first_token);
     cluster.kill(cluster.leader(name));
     REQUIRE(has(3));
     cluster.heal();

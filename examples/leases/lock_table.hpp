@@ -39,7 +39,11 @@ class lock_table : public troupe::processor, public troupe::timed {
     if (verb == "acquire") {
       // The holder may repeat the command, so a retry needs no session.
       if (held && held->owner != who) return troupe::reply::refused("held by " + held->owner);
-      if (!held) held = lease{who, add_change(batch, "acquired " + name + " " + who)};
+      if (!held) {
+        // A counter in the state would go back with a restore or a rescue. The index never does.
+        held = lease{who, static_cast<std::int64_t>(c.index.value())};
+        add_change(batch, "acquired " + name + " " + who);
+      }
     } else if (!held || std::to_string(held->token) != who) {
       return troupe::reply::refused("the lease has ended");
     }
@@ -126,12 +130,11 @@ class lock_table : public troupe::processor, public troupe::timed {
 
   static constexpr std::int64_t changes_kept = 10'000;
 
-  static std::int64_t add_change(troupe::state_batch& batch, const std::string& text) {
+  static void add_change(troupe::state_batch& batch, const std::string& text) {
     const std::int64_t number = std::stoll(batch.get("changes").value_or("0")) + 1;
     batch.put("changes", std::to_string(number));
     batch.put("change/" + padded(number), std::to_string(number) + " " + text);
     if (number > changes_kept) batch.erase("change/" + padded(number - changes_kept));
-    return number;
   }
 
   static troupe::reply changes_after(std::int64_t seen, const troupe::state_view& view) {

@@ -5,6 +5,7 @@
 // one it has seen.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <string>
@@ -34,7 +35,7 @@ struct lock {
   troupe::outcome<holder> on(troupe::context& c, const acquire& m) {
     if (m.owner.empty() || m.lease <= lease_time{}) return troupe::reject("invalid owner or lease");
     if (!owner.empty()) return troupe::reject("held by " + owner);
-    ++token;
+    token = std::max(token + 1, c.now().time_since_epoch() / std::chrono::microseconds{1});
     c.set_timer("lease", m.lease, expire{});
     return hand_to(c, m.owner);
   }

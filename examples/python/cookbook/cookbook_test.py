@@ -90,10 +90,11 @@ def test_a_lease_ends_unless_it_is_renewed(troupe_simulation):
     with pytest.raises(troupe.Error, match="held by ann"):
         lock.call(Lock.acquire, "bo", MINUTE)
     sim.advance(2 * MINUTE)
-    assert lock.call(Lock.acquire, "bo", MINUTE) == token + 1
+    later = lock.call(Lock.acquire, "bo", MINUTE)
+    assert later - token >= 4 * 60 * 1_000_000  # it follows the time, which no restore sets back
     with pytest.raises(troupe.Error, match="has ended"):
         lock.call(Lock.release, token)
-    lock.call(Lock.release, token + 1)
+    lock.call(Lock.release, later)
     events = lock.watch("0-0-0")
     assert [next(events).value for _ in range(4)] == ["ann", "", "bo", ""]
 

@@ -23,7 +23,7 @@ class Lock:
         if self.owner:
             raise troupe.Reject(f"held by {self.owner}")
         self.owner = owner
-        self.token += 1
+        self.token = max(self.token + 1, int(c.now.timestamp() * 1_000_000))
         c.set_timer("lease", lease, Lock.release, self.token)
         c.publish(owner)
         return self.token

@@ -1,10 +1,12 @@
 #include "nacos/state/locks/locks.hpp"
 
+#include <algorithm>
 #include <deque>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "codec/feature.hpp"
 #include "nacos/state/locks/owned_lock.hpp"
 #include "processors/fixed_width.hpp"
 
@@ -115,6 +117,15 @@ void forget_some(persistence::state_batch& batch, lock_counters& c, std::uint64_
   for (const auto& [until_ms, name] : expired) free_lock(batch, c, until_ms, name);
 }
 
+/// Makes the entry's index the next fence. A restore or a rescue sets the state back, but it moves
+/// the index forward.
+void advance_fence(persistence::state_batch& batch, const command& entry) {
+  if (!codec::supports(entry.level, codec::feature::index_fences)) return;
+  auto counters = read_lock_counters(batch);
+  counters.last_fence = std::max(counters.last_fence, previous(entry.index).value());
+  write_lock_counters(batch, counters);
+}
+
 }  // namespace
 
 locks::reply lock_table::perform(const locks::acquire& c, persistence::state_batch& batch) const {
@@ -188,6 +199,7 @@ troupe::reply lock_table::apply(const command& entry, persistence::state_batch& 
         if (auto answered = recent_.answer(batch, c.stamp)) {
           return troupe::reply::ok(std::move(*answered));
         }
+        advance_fence(batch, entry);
         auto answer = locks::encode(perform(c, batch));
         recent_.remember(batch, c.stamp, answer);
         return troupe::reply::ok(std::move(answer));

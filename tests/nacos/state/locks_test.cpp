@@ -75,6 +75,19 @@ TEST_CASE("an expired lock is free") {
   CHECK(r.take("l", bob).done);
 }
 
+TEST_CASE("a fence is the index of its entry, so an earlier state does not repeat it") {
+  const auto fence_at = [](std::uint64_t index, codec::group_level level) {
+    persistence::memory_state state;
+    const auto write = state.begin();
+    const locks::acquire wanted{"l", alice, 1'000, {1'000'000, 1, raft::node_id{1}}};
+    command entry{raft::log_index{index}, raft::term{1}, raft::bytes(locks::encode(wanted))};
+    entry.level = level;
+    return locks::decode_reply(lock_table().apply(entry, *write).data).value().fence;
+  };
+  CHECK(fence_at(5'000'000, codec::group_level::level_8) == 5'000'000);
+  CHECK(fence_at(5'000'000, codec::group_level::level_7) == 1);
+}
+
 TEST_CASE("an expired holder cannot release the new holder's lock and has a smaller fence") {
   rig r;
   const auto first = r.take("l", alice, 500);
@@ -140,7 +153,8 @@ TEST_CASE("a reentrant lock is free after as many releases as acquisitions") {
   CHECK(r.owned(owned_action::release, "a").holds == 1);
   CHECK_FALSE(r.owned(owned_action::acquire, "b").done);
   CHECK(r.owned(owned_action::release, "a").done);
-  CHECK(r.owned(owned_action::acquire, "b") == locks::owned_reply{true, 2, 1, 0});
+  const auto taken = r.owned(owned_action::acquire, "b");
+  CHECK(taken == locks::owned_reply{true, r.group.last(), 1, 0});
   r.name.is_reentrant = false;
   CHECK(r.owned(owned_action::acquire, "a").done);
   CHECK_FALSE(r.owned(owned_action::acquire, "a").done);

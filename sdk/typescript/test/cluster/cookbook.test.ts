@@ -87,9 +87,10 @@ test("a lease ends unless it is renewed", async (t) => {
   await sim.advance(2 * MINUTE_MS);
   await assert.rejects(acquire("bo"), /held by ann/);
   await sim.advance(2 * MINUTE_MS);
-  assert.equal(await acquire("bo"), token + 1);
+  const later = await acquire("bo");
+  assert.ok(later - token >= 4 * MINUTE_MS * 1000); // no restore sets the time back
   await assert.rejects(lock.call("release", { token }), /has ended/);
-  await lock.call("release", { token: token + 1 });
+  await lock.call("release", { token: later });
   assert.deepEqual(await first(4, lock.watch({ cursor: "0-0-0" })), ["ann", "", "bo", ""]);
 });
 

@@ -24,7 +24,7 @@ function check(lock: { owner: string; token: number }, token: number): void {
 app.actor(Lock, {
   acquire(c, { owner, leaseMs }) {
     if (c.state.owner) throw new Reject(`held by ${c.state.owner}`);
-    const token = c.state.token + 1;
+    const token = Math.max(c.state.token + 1, c.now.getTime() * 1000);
     c.state = { owner, token };
     c.setTimer("lease", { afterMs: leaseMs }, "release", { token });
     c.publish(owner);
