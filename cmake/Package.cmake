@@ -17,7 +17,8 @@ foreach(library libboost-dev libcaf-dev libcli11-dev libfmt-dev libmsgpack-cxx-d
   endif()
 endforeach()
 if(TARGET trouped)
-  install(FILES README.md LICENSE SECURITY.md DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe
+  install(FILES README.md CHANGELOG.md LICENSE SECURITY.md
+          DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe
           COMPONENT programs)
   install(DIRECTORY deploy docs DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe COMPONENT programs)
   install(DIRECTORY deploy/grafana deploy/prometheus

@@ -57,7 +57,7 @@ SDK_CHECKS = {
 }
 # What an installation contains, and what the commands of the manual can reach.
 INSTALLED = ["docs/", "sdk/", "examples/", "deploy/", "scripts/package/", "scripts/demo_shop.py",
-             "README*.md", "SECURITY.md"]
+             "README*.md", "CHANGELOG.md", "SECURITY.md"]
 
 
 def row(part: list[str]) -> list[str]:

@@ -30,7 +30,7 @@ SECTIONS = {"tutorials": "Tutorials", "concepts": "Concepts", "cookbook": "Cookb
             "specification": "Specification", "internals": "Internals"}
 API_REFERENCES = [{"C++ API": "api/cpp/index.html"}, {"Python API": "api/python/troupe.html"},
                   {"TypeScript API": "api/typescript/index.html"}]
-PROJECT = ["CONTRIBUTING.md", "SECURITY.md"]
+PROJECT = ["CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md"]
 CHINESE = "README.zh-CN.md"
 
 
