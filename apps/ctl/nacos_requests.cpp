@@ -1,6 +1,7 @@
 #include "apps/ctl/nacos_requests.hpp"
 
 #include "codec/bounded_json.hpp"
+#include "http/dialect/request_guarantees.hpp"
 #include "http/wire/text_forms.hpp"
 
 namespace troupe::apps {
@@ -30,6 +31,15 @@ std::string query_of(const parameters& all) {
   return all.empty() ? std::string() : '?' + joined_parameters(all);
 }
 
+http_request nacos_read(std::string target, bool is_local) {
+  const auto* const consistency = is_local ? "local" : "linearizable";
+  return {"GET", std::move(target), {}, {{http::consistency_header, consistency}}};
+}
+
+void add_local_flag(CLI::App& read, bool& is_local) {
+  read.add_flag("--local", is_local, "read the endpoint's local state, which may be stale");
+}
+
 http_request form(std::string method, std::string path, const parameters& all) {
   return {std::move(method),
           std::move(path),
@@ -53,13 +63,13 @@ raft::expected<json, failure> send_to_nacos(session& s, const http_request& requ
   return raft::unexpected<failure>(failure_of(request, {200, answer->body, {}, {}}));
 }
 
-outcome each_item(session& s, const std::string& path, const parameters& wanted,
+outcome each_item(session& s, const std::string& path, const parameters& wanted, bool is_local,
                   const std::function<bool(const json&)>& take, std::size_t page_items) {
   for (std::size_t number = 1;; ++number) {
     auto all = wanted;
     all.emplace_back("pageNo", std::to_string(number));
     all.emplace_back("pageSize", std::to_string(page_items));
-    const auto page = send_for_json(s, {"GET", path + query_of(all), {}, {}});
+    const auto page = send_for_json(s, nacos_read(path + query_of(all), is_local));
     if (!page) return raft::unexpected<failure>(page.error());
     for (const auto& item : page->at("pageItems")) {
       if (!take(item)) return {};

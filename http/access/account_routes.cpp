@@ -14,6 +14,7 @@
 #include "http/dialect/nacos_texts.hpp"
 #include "http/dialect/naming_parameters.hpp"
 #include "http/dialect/naming_text.hpp"
+#include "http/dialect/request_guarantees.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/long_answer.hpp"
 #include "node/worker_apps.hpp"
@@ -181,8 +182,15 @@ handler account_api::handled_by(method m, std::initializer_list<const char*> req
 }
 
 handler account_api::listed_by(method m) {
-  return [list = handled_by(m)](const exchange_ptr& call, const std::string& rest) {
-    post_aside(call, [list, call, rest] { list(call, rest); });
+  return [list = handled_by(m), who = who_](const exchange_ptr& call, const std::string& rest) {
+    const auto respond = [list, call, rest](bool may_list) {
+      if (may_list) return post_aside(call, [list, call, rest] { list(call, rest); });
+      call->respond(caused_by(503, std::string(may_be_behind_mark) + ": it reaches no leader"));
+    };
+    if (!asks_for_linearizable(call->request())) return respond(true);
+    who->when_current([call, respond](bool is_current) {
+      call->post([respond, is_current] { respond(is_current); });
+    });
   };
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "codec/feature.hpp"
+#include "http/dialect/request_guarantees.hpp"
 #include "processors/md5.hpp"
 
 namespace troupe::http {
@@ -21,17 +22,18 @@ struct publication {
   cfg::audience to;
   std::string md5;
   std::string type;
+  bool must_exist = false;
 };
 using publication_ptr = std::shared_ptr<publication>;
 using publish_callback = std::function<void(bool published)>;
 
 /// The command that older nodes understand neither keeps the stored type nor creates a
-/// configuration when a digest is expected.
+/// configuration when a digest is expected. So it also serves where the configuration must exist.
 void publish_as_before(config_centre& centre, const publication_ptr& p,
                        const publish_callback& then) {
   centre.propose(p->by, cfg::encode(p->what),
                  [centre = centre.shared_from_this(), p, then](const cfg::write_reply& done) {
-                   if (done.done || !done.md5.empty()) return then(done.done);
+                   if (done.done || !done.md5.empty() || p->must_exist) return then(done.done);
                    // If two clients do this at once, the second is rejected and sees the first.
                    p->what.expected_md5 = std::string_view();
                    p->what.stamp = centre->next_stamp();
@@ -160,11 +162,16 @@ void publish_config(config_centre& centre, const caller& by, const publish_reque
   if (!what) return by.refuse(what.error());
   const auto to = validate_audience(r);
   if (!to) return by.refuse(to.error());
+  if (r.must_exist && (!what->expected_md5 || to->kind != cfg::audience_kind::everybody)) {
+    return by.refuse(invalid(std::string(if_match_header) +
+                             ": needs an MD5, and cannot be used with betaIps or tag"));
+  }
   const auto p = std::make_shared<publication>(
-      publication{by, r.storage, *what, *to, processors::md5_hex(what->content), {}});
+      publication{by, r.storage, *what, *to, processors::md5_hex(what->content), {}, r.must_exist});
   p->what.md5 = p->md5;
   p->what.source = config_source_of(*by.call, r.user);
   p->what.stamp = centre.next_stamp();
+  if (p->must_exist) return find_type_before(centre, p, std::move(then));
   auto publish = [centre = centre.shared_from_this(), p, then = std::move(then)](
                      codec::group_level level) { publish_at(level, *centre, p, then); };
   if (to->kind != cfg::audience_kind::everybody) {

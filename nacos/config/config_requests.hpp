@@ -37,6 +37,7 @@ struct publish_request {
   std::optional<std::string_view> schema;
   std::optional<std::string_view> tags;          ///< comma-separated
   std::string_view expected_md5;                 ///< blank: unconditional
+  bool must_exist = false;                       ///< otherwise any digest matches a missing one
   std::string_view beta_addresses;               ///< of a beta release
   std::string_view tag;                          ///< of a tag release
   std::string_view user;                         ///< the author, unless the client is signed in

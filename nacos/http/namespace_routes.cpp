@@ -154,7 +154,7 @@ void namespace_api::add_to(router& routes) {
              handled_by(&namespace_api::update_v1, {"namespace", "namespaceShowName"}));
   routes.add("DELETE", plural, handled_by(&namespace_api::remove_v1, {"namespaceId"}));
   const std::string single = "/nacos/v2/console/namespace";
-  routes.add("GET", single + "/list", handled_by(&namespace_api::list_v2));
+  routes.add("GET", single + "/list", lookup(handled_by(&namespace_api::list_v2), refusal_result));
   routes.add("GET", single,
              lookup(handled_by(&namespace_api::show_v2, {"namespaceId"}, true), refusal_result));
   routes.add("POST", single, handled_by(&namespace_api::add_v2, {"namespaceName"}, true));

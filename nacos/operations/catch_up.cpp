@@ -10,7 +10,9 @@
 #include "http/dialect/nacos_texts.hpp"
 #include "http/wire/long_answer.hpp"
 #include "nacos/state/configuration/configuration_queries.hpp"
+#include "nacos/state/instance_metadata.hpp"
 #include "nacos/state/locks/locks.hpp"
+#include "nacos/state/naming/naming_overlay_messages.hpp"
 #include "nacos/state/naming/naming_settings_messages.hpp"
 #include "nacos/state/naming/naming_switch_messages.hpp"
 #include "nacos/state/naming_switches.hpp"
@@ -34,6 +36,9 @@ std::string cheap_query_of(std::string_view group) {
   }
   if (group == p::service_metadata::group_name) {
     return p::naming::encode(p::naming::get_settings{unused});
+  }
+  if (group == p::instance_metadata::group_name) {
+    return p::naming::encode(p::naming::get_overlay{{unused, "-:1:-"}});
   }
   if (group == p::naming_switches::group_name) return p::naming::encode(p::naming::list_switches{});
   if (group == p::lock_table::group_name) return p::locks::encode(p::locks::availability_query{});

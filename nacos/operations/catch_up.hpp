@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "http/dialect/request_guarantees.hpp"
 #include "http/wire/on_strand.hpp"
 #include "nacos/operations/read_barrier.hpp"
 #include "nacos/operations/refusal.hpp"
@@ -60,8 +61,10 @@ refusal not_caught_up(std::string_view reason);
 caller intercepted(const caller& by, std::function<void(response)> intercept);
 
 /// Runs `read` on the local state. If it responds with 404, it runs again after `with->require()`.
+/// A request that asks for a linearizable read always catches up first.
 template <class CatchUp>
 void confirm_not_found(std::shared_ptr<CatchUp> with, const caller& by, const request_step& read) {
+  if (asks_for_linearizable(by.call->request())) return with->require(by, read);
   read(intercepted(by, [with = std::move(with), by, read](response r) {
     r.status == 404 ? with->require(by, read) : by.call->respond(std::move(r));
   }));

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "nacos/state/instance_metadata.hpp"
 #include "nacos/state/naming/naming_service_messages.hpp"
 
 namespace troupe::http {
@@ -19,6 +20,8 @@ naming_catch_up::naming_catch_up(const view_ptr& view, const naming_services& se
     : catalogue_(services.catalogue),
       shared_(services.shared),
       required_(view, {instances_group, settings_group, switches_group}),
+      for_linearizable_read_(view, {instances_group, settings_group, switches_group,
+                                    processors::instance_metadata::group_name}),
       for_write_(view, {instances_group, settings_group}, write_timeout),
       for_write_with_switches_(view, {instances_group, settings_group, switches_group},
                                write_timeout),
@@ -46,7 +49,9 @@ void naming_catch_up::with_peers(const caller& by,
 
 void naming_catch_up::require(const caller& by, request_step then,
                               std::optional<naming::service_key> service) {
-  required_.require(
+  const auto& of_groups =
+      asks_for_linearizable(by.call->request()) ? for_linearizable_read_ : required_;
+  of_groups.require(
       by, [self = shared_from_this(), service = std::move(service),
            then = std::move(then)](const caller& to) { self->with_peers(to, service, then); });
 }

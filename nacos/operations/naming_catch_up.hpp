@@ -41,6 +41,7 @@ class naming_catch_up : public std::enable_shared_from_this<naming_catch_up> {
   const std::shared_ptr<const naming::catalogue> catalogue_;
   const std::shared_ptr<naming::shared_instances> shared_;
   const catch_up required_;
+  const catch_up for_linearizable_read_;
   const catch_up for_write_;
   const catch_up for_write_with_switches_;
   const catch_up optional_;

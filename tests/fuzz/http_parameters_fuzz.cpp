@@ -104,7 +104,7 @@ void check_beat(const http::naming_parameters& p, const http::naming_dialect& sa
 
 void check_parameters_of(const http::naming_parameters& p, const http::naming_dialect& says) {
   check_beat(p, says);
-  (void)http::read_targets(p);
+  if (const auto targets = http::read_targets(p, says); !targets) check_refusal(targets.error());
   if (const auto patch = http::read_patch(p, says); !patch) check_refusal(patch.error());
   const auto identity = http::read_identity(p, says);
   const auto registration = http::read_registration(p, says);

@@ -2,6 +2,7 @@
 
 import base64
 import hashlib
+import subprocess
 import unittest
 from urllib.parse import quote
 
@@ -130,6 +131,8 @@ class CtlTest(unittest.TestCase):
                              "both changes are there")
         self.assertEqual(self.run_ctl("config", "history", *key, "--show", changes[0]["id"]), text)
         self.assertEqual(self.run_ctl("config", "delete", *key), b"deleted\n")
+        self.run_ctl("config", "put", *key, "--if-match", hashlib.md5(b"a: 2\n").hexdigest(),
+                     stdin=text, code=1)
         self.run_ctl("config", "get", *key, code=1)
         self.run_ctl("config", "put", *key, "/nowhere", code=2)
 
@@ -224,6 +227,36 @@ class NoQuorumTest(unittest.TestCase):
             # It waited for a leader, and surely did not happen.
             self.assertEqual(ctl(endpoints, "kv", "put", "k", "v", timeout="2").returncode, 3)
             self.assertEqual(ctl(endpoints, "status", "--check").returncode, 1)
+
+    def test_reads_of_nacos_data_fail_unless_they_are_local(self):
+        reads = {"config get app": b"old", "config list": b"app", "config history app": b"created",
+                 "watch config app --changes 1": b"3 bytes", "namespace list": b"shop",
+                 "service list": b"orders", "service show orders": b"orders",
+                 "instance list --service orders": b"3306", "user list": b"USER",
+                 "watch service orders --changes 1": b"3306", "role list": b"ROLE",
+                 "permission list": b"ROLE"}
+        with Cluster() as cluster:
+            cluster.start()
+            left = cluster.nodes[2].http_address
+            for write in (("config", "put", "app"), ("namespace", "add", "shop"),
+                          ("instance", "register", *INSTANCE)):
+                self.assertEqual(ctl(cluster.endpoints(), *write, stdin=b"old").returncode, 0)
+            for read, expected in reads.items():
+                self.assertIn(expected, ctl(left, *read.split()).stdout, read)
+            for node in cluster.nodes[:2]:
+                node.kill()
+            for read, expected in reads.items():
+                with self.subTest(read):
+                    # Errors and data share a pipe, because a watch outlasts an outage.
+                    with start_ctl(left, "--timeout", "1", *read.split(),
+                                   stderr=subprocess.STDOUT) as running:
+                        try:
+                            self.assertRegex(running.stdout.readline(), b"^troupectl: ")
+                            if not read.startswith("watch"):
+                                self.assertEqual(running.wait(PATIENCE_S), 3)
+                        finally:
+                            running.kill()
+                    self.assertIn(expected, ctl(left, *read.split(), "--local").stdout)
 
 
 if __name__ == "__main__":

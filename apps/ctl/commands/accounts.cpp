@@ -27,6 +27,7 @@ struct account_arguments {
   std::string resource;
   std::vector<std::string> actions;
   std::string token_name;
+  bool is_local = false;
 };
 
 outcome done_or_failed(session& s, const http_request& request, const std::string& text) {
@@ -36,20 +37,27 @@ outcome done_or_failed(session& s, const http_request& request, const std::strin
 }
 
 /// Asks for the largest pages, because the node copies the whole list for each.
-outcome each_row(session& s, const char* path, const std::function<bool(const json&)>& take) {
+outcome each_row(session& s, const char* path, bool is_local,
+                 const std::function<bool(const json&)>& take) {
   constexpr std::size_t page_items = 10'000;
-  return each_item(s, path, {{"search", "accurate"}}, take, page_items);
+  return each_item(s, path, {{"search", "accurate"}}, is_local, take, page_items);
+}
+
+void add_account_list(CLI::App& parent, const char* help, command& selected,
+                      outcome (*run)(session&, const account_arguments&)) {
+  const auto [list, listed] = add_command(parent, "list", help, selected, run);
+  add_local_flag(*list, listed->is_local);
 }
 
 /// Prints a paginated list as a table of the given fields.
-outcome list_accounts(session& s, const char* path, const char* name,
+outcome list_accounts(session& s, const char* path, bool is_local, const char* name,
                       const std::vector<std::pair<std::string, std::string>>& columns) {
   std::vector<std::string> header;
   header.reserve(columns.size());
   for (const auto& [title, field] : columns) header.push_back(title);
   table lines(header);
   auto shown = json::array();
-  auto done = each_row(s, path, [&](const json& row) {
+  auto done = each_row(s, path, is_local, [&](const json& row) {
     auto of_row = json::object();
     std::vector<std::string> cells;
     for (const auto& [title, field] : columns) {
@@ -117,14 +125,14 @@ outcome user_delete(session& s, const account_arguments& arguments) {
 }
 
 /// Includes each user's roles.
-outcome user_list(session& s, const account_arguments&) {
+outcome user_list(session& s, const account_arguments& arguments) {
   std::map<std::string, std::vector<std::string>> roles;
-  auto done = each_row(s, users_path, [&](const json& row) {
+  auto done = each_row(s, users_path, arguments.is_local, [&](const json& row) {
     roles[cell(row.at("username"))];
     return true;
   });
   if (!done.has_value()) return done;
-  done = each_row(s, roles_path, [&](const json& row) {
+  done = each_row(s, roles_path, arguments.is_local, [&](const json& row) {
     const auto user = roles.find(cell(row.at("username")));
     if (user != roles.end()) user->second.push_back(cell(row.at("role")));
     return true;
@@ -256,8 +264,9 @@ void add_token_commands(CLI::App& app, command& selected) {
 
 // ---- roles and permissions ---------------------------------------------------------------------
 
-outcome role_list(session& s, const account_arguments&) {
-  return list_accounts(s, roles_path, "roles", {{"ROLE", "role"}, {"USER", "username"}});
+outcome role_list(session& s, const account_arguments& arguments) {
+  return list_accounts(s, roles_path, arguments.is_local, "roles",
+                       {{"ROLE", "role"}, {"USER", "username"}});
 }
 
 outcome role_grant(session& s, const account_arguments& arguments) {
@@ -293,8 +302,8 @@ outcome change_permissions(session& s, const account_arguments& arguments, bool 
   return report(s, {{"done", text}}, text);
 }
 
-outcome permission_list(session& s, const account_arguments&) {
-  return list_accounts(s, permissions_path, "permissions",
+outcome permission_list(session& s, const account_arguments& arguments) {
+  return list_accounts(s, permissions_path, arguments.is_local, "permissions",
                        {{"ROLE", "role"}, {"ACTION", "action"}, {"RESOURCE", "resource"}});
 }
 
@@ -342,7 +351,7 @@ void add_user_commands(CLI::App& app, command& selected) {
       "line of stdin.");
   add_command(*users, "first-admin", "create the first administrator, named nacos", selected,
               user_first_admin);
-  add_command(*users, "list", "list users and their roles", selected, user_list);
+  add_account_list(*users, "list users and their roles", selected, user_list);
   const auto [add, added] = add_command(*users, "add", "create a user", selected, user_add);
   add->add_option("user", added->user, "name of the user")->required();
   const auto [change, changed] =
@@ -357,7 +366,7 @@ void add_user_commands(CLI::App& app, command& selected) {
 void add_role_commands(CLI::App& app, command& selected) {
   auto* roles = app.add_subcommand("role", "manage roles, which link users to permissions");
   roles->require_subcommand(1);
-  add_command(*roles, "list", "list role assignments", selected, role_list);
+  add_account_list(*roles, "list role assignments", selected, role_list);
   const auto [grant, granted] =
       add_command(*roles, "grant", "grant a role to a user", selected, role_grant);
   grant->add_option("role", granted->role, "name of the role")->required();
@@ -369,7 +378,7 @@ void add_role_commands(CLI::App& app, command& selected) {
 
   auto* permissions = app.add_subcommand("permission", "manage the permissions of roles");
   permissions->require_subcommand(1);
-  add_command(*permissions, "list", "list permissions", selected, permission_list);
+  add_account_list(*permissions, "list permissions", selected, permission_list);
   const auto [allow, allowed] = add_command(*permissions, "grant", "grant a permission to a role",
                                             selected, permission_grant);
   add_permission_arguments(*allow, *allowed);

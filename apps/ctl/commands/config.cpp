@@ -9,6 +9,7 @@
 #include "apps/ctl/terminal.hpp"
 #include "codec/bounded_json.hpp"
 #include "http/dialect/nacos_texts.hpp"
+#include "http/dialect/request_guarantees.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -27,6 +28,7 @@ struct config_arguments {
   std::string if_match;  ///< empty: unconditional
   std::string prefix;
   std::string change;  ///< an ID from the history; empty: all
+  bool is_local = false;
 };
 
 parameters key_of(const config_arguments& arguments) {
@@ -36,7 +38,8 @@ parameters key_of(const config_arguments& arguments) {
 }
 
 outcome config_get(session& s, const config_arguments& arguments) {
-  const auto answer = s.client.send({"GET", configs_path + query_of(key_of(arguments)), {}, {}});
+  const auto answer =
+      s.client.send(nacos_read(configs_path + query_of(key_of(arguments)), arguments.is_local));
   if (!answer) return raft::unexpected<failure>(answer.error());
   if (s.output == output_format::json) {
     std::cout << json{{"dataId", arguments.data_id},
@@ -72,14 +75,18 @@ outcome config_put(session& s, const config_arguments& arguments) {
   const auto type = arguments.type.empty() ? type_of(arguments.data_id) : arguments.type;
   if (!type.empty()) all.emplace_back("type", type);
   auto request = form("POST", configs_path, all);
-  if (!arguments.if_match.empty()) request.headers.emplace_back("casMd5", arguments.if_match);
+  if (!arguments.if_match.empty()) {
+    request.headers.emplace_back(http::if_match_header, arguments.if_match);
+    // During an upgrade, a node of the previous release reads only this one.
+    request.headers.emplace_back("casMd5", arguments.if_match);
+  }
   const auto done = send_to_nacos(s, request);
   if (done) return report(s, {{"published", true}}, "published");
   auto failed = done.error();
   // Nacos reports this with a status that would otherwise mean "outcome unknown".
   if (failed.message.find(http::digest_differs_mark) != std::string::npos) {
     failed = {exit_refused,
-              "the current content does not match --if-match; check it with "
+              "the configuration does not exist or does not match --if-match; check it with "
               "\"troupectl config get\""};
   }
   return raft::unexpected<failure>(failed);
@@ -95,7 +102,7 @@ outcome config_delete(session& s, const config_arguments& arguments) {
 outcome config_list(session& s, const config_arguments& arguments) {
   const auto path = std::string(history_path) + "/configs";
   const auto query = query_of({{"tenant", arguments.name_space}});
-  const auto found = send_for_json(s, {"GET", path + query, {}, {}});
+  const auto found = send_for_json(s, nacos_read(path + query, arguments.is_local));
   if (!found) return raft::unexpected<failure>(found.error());
   auto shown = json::array();
   table lines({"GROUP", "DATA ID", "TYPE", "APPLICATION"});
@@ -131,7 +138,7 @@ std::string change_of(const json& operation) {
 outcome show_change(session& s, const config_arguments& arguments) {
   auto all = key_of(arguments);
   all.emplace_back("nid", arguments.change);
-  const auto answer = s.client.send({"GET", history_path + query_of(all), {}, {}});
+  const auto answer = s.client.send(nacos_read(history_path + query_of(all), arguments.is_local));
   if (!answer) return raft::unexpected<failure>(answer.error());
   const auto found = read_json<json>(answer->body).value;
   if (!found.is_object()) {
@@ -152,7 +159,7 @@ outcome config_history(session& s, const config_arguments& arguments) {
   all.emplace_back("search", "accurate");
   auto shown = json::array();
   table lines({"CHANGE", "TIME", "WHAT", "BY", "FROM"});
-  auto done = each_item(s, history_path, all, [&](const json& row) {
+  auto done = each_item(s, history_path, all, arguments.is_local, [&](const json& row) {
     if (s.output == output_format::json) {
       shown.push_back(row);
     } else {
@@ -204,6 +211,7 @@ void add_config_commands(CLI::App& app, command& selected) {
   const auto [get, read] =
       add_command(*config, "get", "print a configuration's content", selected, config_get);
   add_key(*get, *read);
+  add_local_flag(*get, read->is_local);
   add_config_put(*config, selected);
 
   const auto [list, listed] =
@@ -212,6 +220,7 @@ void add_config_commands(CLI::App& app, command& selected) {
   list->add_option("--prefix", listed->prefix, "only data IDs with this prefix");
   list->add_option("--group-name", listed->config_group, "only this group");
   list->add_option("--namespace", listed->name_space, "namespace id (default public)");
+  add_local_flag(*list, listed->is_local);
 
   const auto [remove, removed] =
       add_command(*config, "delete", "delete a configuration", selected, config_delete);
@@ -221,6 +230,7 @@ void add_config_commands(CLI::App& app, command& selected) {
       add_command(*config, "history", "list changes, newest first", selected, config_history);
   add_key(*history, *past);
   history->add_option("--show", past->change, "print the content before this CHANGE instead");
+  add_local_flag(*history, past->is_local);
 }
 
 }  // namespace troupe::apps

@@ -20,6 +20,7 @@ struct instance_arguments {
   unsigned port = 0;
   double weight = 1;
   std::vector<std::string> metadata;  ///< each k=v
+  bool is_local = false;
 };
 
 parameters service_parameters(const instance_arguments& arguments) {
@@ -70,7 +71,8 @@ raft::expected<json, failure> page(session& s, const instance_arguments& argumen
   auto all = service_parameters(arguments);
   all.emplace_back("pageNo", std::to_string(number));
   all.emplace_back("pageSize", std::to_string(page_items));
-  return send_for_json(s, {"GET", "/nacos/v1/ns/catalog/instances" + query_of(all), {}, {}});
+  return send_for_json(
+      s, nacos_read("/nacos/v1/ns/catalog/instances" + query_of(all), arguments.is_local));
 }
 
 /// The catalogue shows every instance, also unhealthy and disabled ones.
@@ -151,6 +153,7 @@ void add_instance_commands(CLI::App& app, command& selected) {
   const auto [list, listed] =
       add_command(*instance, "list", "list the instances of a service", selected, list_instances);
   add_service_options(*list, *listed);
+  add_local_flag(*list, listed->is_local);
 }
 
 }  // namespace troupe::apps

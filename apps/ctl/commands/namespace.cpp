@@ -16,11 +16,12 @@ struct namespace_arguments {
   std::string id;
   std::string name;  ///< empty: same as the id
   std::string description;
+  bool is_local = false;
 };
 
-outcome namespace_list(session& s, const namespace_arguments&) {
+outcome namespace_list(session& s, const namespace_arguments& arguments) {
   const auto path = std::string(namespace_path) + "/list";
-  const auto found = send_to_nacos(s, {"GET", path, {}, {}});
+  const auto found = send_to_nacos(s, nacos_read(path, arguments.is_local));
   if (!found) return raft::unexpected<failure>(found.error());
   const auto& all = found->at("data");
   if (s.output == output_format::json) {
@@ -59,7 +60,9 @@ outcome namespace_delete(session& s, const namespace_arguments& arguments) {
 void add_namespace_commands(CLI::App& app, command& selected) {
   auto* spaces = app.add_subcommand("namespace", "manage Nacos namespaces");
   spaces->require_subcommand(1);
-  add_command(*spaces, "list", "list namespaces", selected, namespace_list);
+  const auto [list, listed] =
+      add_command(*spaces, "list", "list namespaces", selected, namespace_list);
+  add_local_flag(*list, listed->is_local);
 
   const auto [add, added] =
       add_command(*spaces, "add", "create a namespace", selected, namespace_add);

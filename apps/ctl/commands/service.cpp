@@ -19,6 +19,7 @@ struct service_arguments {
   std::string name_space = "public";
   std::string part;
   double threshold = 0;
+  bool is_local = false;
 };
 
 parameters key_of(const service_arguments& arguments) {
@@ -34,7 +35,8 @@ raft::expected<json, failure> services_page(session& s, const service_arguments&
                  {"pageSize", std::to_string(services_of_a_page)}};
   if (!arguments.part.empty()) all.emplace_back("serviceNameParam", arguments.part);
   if (!arguments.service_group.empty()) all.emplace_back("groupNameParam", arguments.service_group);
-  return send_for_json(s, {"GET", "/nacos/v1/ns/catalog/services" + query_of(all), {}, {}});
+  return send_for_json(
+      s, nacos_read("/nacos/v1/ns/catalog/services" + query_of(all), arguments.is_local));
 }
 
 outcome service_list(session& s, const service_arguments& arguments) {
@@ -63,7 +65,8 @@ outcome service_list(session& s, const service_arguments& arguments) {
 
 outcome service_show(session& s, const service_arguments& arguments) {
   const auto found = send_for_json(
-      s, {"GET", "/nacos/v1/ns/catalog/service" + query_of(key_of(arguments)), {}, {}});
+      s,
+      nacos_read("/nacos/v1/ns/catalog/service" + query_of(key_of(arguments)), arguments.is_local));
   if (!found) return raft::unexpected<failure>(found.error());
   if (s.output == output_format::json) {
     std::cout << *found << '\n';
@@ -114,10 +117,12 @@ void add_service_commands(CLI::App& app, command& selected) {
   list->add_option("--name", listed->part, "only names that contain this");
   list->add_option("--group-name", listed->service_group, "only groups that contain this");
   list->add_option("--namespace", listed->name_space, "namespace id (default public)");
+  add_local_flag(*list, listed->is_local);
 
   const auto [show, shown] =
       add_command(*service, "show", "show a service's settings", selected, service_show);
   add_service_key(*show, *shown);
+  add_local_flag(*show, shown->is_local);
 
   const auto [add, added] =
       add_command(*service, "add", "create a service that persists even without instances",

@@ -25,6 +25,7 @@ struct watch_arguments {
   std::string name_space = "public";
   double interval_s = 1;
   std::uint64_t changes = 0;  ///< 0: unlimited
+  bool is_local = false;
 };
 
 /// The current state; null if the item does not exist.
@@ -68,7 +69,7 @@ state_or_failure read_config(session& s, const watch_arguments& arguments) {
   const auto query = query_of({{"dataId", arguments.what},
                                {"group", arguments.group_name},
                                {"tenant", arguments.name_space}});
-  const auto answer = s.client.send({"GET", "/nacos/v1/cs/configs" + query, {}, {}});
+  const auto answer = s.client.send(nacos_read("/nacos/v1/cs/configs" + query, arguments.is_local));
   if (!answer) return null_if_absent(explain_nacos_failure(s, answer.error()));
   return json{{"md5", header_of(*answer, "Content-MD5")}, {"content", answer->body}};
 }
@@ -87,7 +88,8 @@ state_or_failure read_service(session& s, const watch_arguments& arguments) {
                                  {"namespaceId", arguments.name_space},
                                  {"pageNo", std::to_string(number)},
                                  {"pageSize", std::to_string(instances_of_a_page)}});
-    const auto page = send_to_nacos(s, {"GET", "/nacos/v2/ns/catalog/instances" + query, {}, {}});
+    const auto page =
+        send_to_nacos(s, nacos_read("/nacos/v2/ns/catalog/instances" + query, arguments.is_local));
     if (!page) return null_if_absent(explain_nacos_failure(s, page.error()));
     const auto& found = page->at("data");
     for (const auto& instance : found.at("instances")) {
@@ -185,11 +187,13 @@ void add_watch_commands(CLI::App& app, command& selected) {
   config->add_option("data-id", of_config->what, "data ID")->required();
   add_place(*config, *of_config);
   add_pace(*config, *of_config);
+  add_local_flag(*config, of_config->is_local);
   const auto [service, of_service] = add_command(
       *parent, "service", "watch the instances of a Nacos service", selected, watch_service);
   service->add_option("name", of_service->what, "name of the service")->required();
   add_place(*service, *of_service);
   add_pace(*service, *of_service);
+  add_local_flag(*service, of_service->is_local);
 }
 
 }  // namespace troupe::apps

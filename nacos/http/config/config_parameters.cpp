@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "http/dialect/request_guarantees.hpp"
 #include "nacos/config/config_tenant.hpp"
 
 namespace troupe::http {
@@ -81,7 +82,9 @@ publish_request read_publication(const request& r, const config_parameters& p) {
   out.effect = p.find("effect");
   out.schema = p.find("schema");
   out.tags = p.find_any({"config_tags", "configTags"});
-  out.expected_md5 = r.header("casMd5").value_or(p.text("casMd5"));
+  const auto existing_md5 = r.header(if_match_header);
+  out.expected_md5 = existing_md5.value_or(r.header("casMd5").value_or(p.text("casMd5")));
+  out.must_exist = existing_md5.has_value();
   out.beta_addresses = r.header("betaIps").value_or("");
   out.tag = p.text("tag");
   out.user_parameter = user_parameter(p.dialect());
@@ -163,7 +166,7 @@ config_read<std::vector<std::uint64_t>> read_config_ids(const config_parameters&
 config_read<std::optional<consistency>> read_consistency(const request& r,
                                                          const config_parameters& p) {
   const auto wanted =
-      p.given("consistency").value_or(trimmed(r.header("X-Troupe-Consistency").value_or("")));
+      p.given("consistency").value_or(trimmed(r.header(consistency_header).value_or("")));
   if (wanted.empty()) return std::optional<consistency>();
   if (wanted == "local") return std::optional(consistency::local);
   if (wanted == "linearizable") return std::optional(consistency::linearizable);

@@ -1,6 +1,7 @@
 #include "nacos/http/naming/instance_parameters.hpp"
 
 #include "http/wire/json_body.hpp"
+#include "http/wire/text_forms.hpp"
 #include "nacos/naming/json_text.hpp"
 
 namespace troupe::http {
@@ -92,18 +93,28 @@ naming_read<sign_of_life> read_beat(const naming_parameters& p, const naming_dia
   return out;
 }
 
-std::optional<std::vector<batch_target>> read_targets(const naming_parameters& p) {
-  const auto parsed = parse_json(p.find("instances").value_or(""));
-  if (!parsed.is_array() || parsed.empty()) return std::nullopt;
-  std::vector<batch_target> out;
+naming_read<batch_targets> read_targets(const naming_parameters& p, const naming_dialect& says) {
+  const auto illegal = [&says](const std::string& name, const std::string& wanted) {
+    return raft::unexpected(
+        says.refused(nacos_code::parameter_validate_error,
+                     "Param '" + name + "' is illegal, it should be " + wanted + "."));
+  };
+  batch_targets out;
+  if (const auto kind = p.find("consistencyType")) {
+    out.is_ephemeral = equal_ignoring_case(*kind, "ephemeral");
+    if (!*out.is_ephemeral && !equal_ignoring_case(*kind, "persist")) {
+      return illegal("consistencyType", "persist or ephemeral");
+    }
+  }
+  const auto parsed = parse_json(p.find("instances").value_or("[]"));
+  if (!parsed.is_array()) return illegal("instances", "a JSON array");
   for (const auto& each : parsed) {
-    // Nacos takes what it cannot read as if it were not there; part of a list is no list.
-    if (!each.is_object()) return std::nullopt;
+    auto ip = text_at(each, "ip");
     const auto port = parse_number(text_at(each, "port"), 0, UINT16_MAX);
-    if (!port) return std::nullopt;
+    if (ip.empty() || !port) return illegal("instances", "a list of objects with ip and port");
     const auto cluster = text_at(each, "clusterName");
-    out.push_back({text_at(each, "ip"), static_cast<std::uint16_t>(*port),
-                   cluster.empty() ? "DEFAULT" : cluster});
+    out.instances.push_back(
+        {std::move(ip), static_cast<std::uint16_t>(*port), cluster.empty() ? "DEFAULT" : cluster});
   }
   return out;
 }

@@ -38,8 +38,12 @@ struct batch_target {
   std::uint16_t port = 0;
   std::string cluster;
 };
-/// The parameter `instances`; nothing, which means all of the service, when it is absent or no such
-/// list.
-std::optional<std::vector<batch_target>> read_targets(const naming_parameters& p);
+struct batch_targets {
+  std::vector<batch_target> instances;  ///< empty: all of the service
+  std::optional<bool> is_ephemeral;     ///< unset: of either kind
+};
+/// Reads `instances` and `consistencyType`. Both narrow a change, so unlike Nacos this rejects a
+/// value that it cannot read.
+naming_read<batch_targets> read_targets(const naming_parameters& p, const naming_dialect& says);
 
 }  // namespace troupe::http

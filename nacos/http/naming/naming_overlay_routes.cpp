@@ -178,18 +178,16 @@ void overlay_api::remove(const exchange_ptr& call, const naming_parameters& p,
 /// says, when it is given.
 std::vector<naming::host_ptr> targets_of(const naming::catalogue& all,
                                          const naming::service_key& key,
-                                         const naming_parameters& p) {
+                                         const batch_targets& named) {
   const auto known = all.summary_of(key);
-  const auto kind = p.find("consistencyType");
-  if (!known || (kind && equal_ignoring_case(*kind, "persist") == known->ephemeral)) return {};
-  const auto named = read_targets(p);
-  if (!named) {
+  if (!known || named.is_ephemeral == !known->ephemeral) return {};
+  if (named.instances.empty()) {
     const auto s = all.find(key);
     return s ? s->hosts : std::vector<naming::host_ptr>();
   }
   std::set<std::string> taken;
   std::vector<naming::host_ptr> out;
-  for (const auto& each : *named) {
+  for (const auto& each : named.instances) {
     // Taken once, however often it is named.
     auto found = all.find_host(key, each.ip, each.port, each.cluster);
     if (found && taken.insert(found->tag()).second) out.push_back(std::move(found));
@@ -218,9 +216,11 @@ void overlay_api::change_metadata(const exchange_ptr& call, const naming_paramet
   if (!metadata) {
     return call->respond(says.dressed(metadata.error(), nacos_code::instance_metadata_error));
   }
+  const auto named = read_targets(p, says);
+  if (!named) return call->respond(named.error());
   auto what = std::make_shared<batch>();
   what->service = *s;
-  what->hosts = targets_of(*services_.catalogue, *s, p);
+  what->hosts = targets_of(*services_.catalogue, *s, *named);
   what->change.edit = edit;
   what->change.metadata = std::move(*metadata);
   if (what->change.metadata.empty() || what->hosts.empty()) {

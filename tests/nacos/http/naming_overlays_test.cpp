@@ -185,9 +185,30 @@ TEST_CASE("a batch of the other kind, or of nobody, updates nobody") {
   CHECK(c.call("PUT", batch + "&metadata=b=2&instances=[{%22ip%22:%22x%22,%22port%22:1}]").body ==
         nobody);
   CHECK(has(c.list(), R"("metadata":{})"));
-  // What is no list of instances counts as not given.
-  CHECK(c.call("PUT", batch + "&metadata=b=2&instances=x").body ==
-        R"({"updated":["127.0.0.1:8080:unknown:DEFAULT:persist"]})");
+}
+
+TEST_CASE("a batch whose selection is unreadable changes nothing, and an empty one changes all") {
+  running_server s;
+  naming_client c(s);
+  c.enroll("&metadata=a=1");
+  std::vector<std::string> unreadable{"&consistencyType=persistent"};
+  for (const auto* list :
+       {"x", "null", "[1]", "[null]", R"({"ip":"127.0.0.1","port":8080})", R"([{"port":8080}])",
+        R"([{"ip":"127.0.0.1","port":8080},])", R"([{"ip":"127.0.0.1","port":65536}])",
+        R"([{"ip":"127.0.0.1","port":8080},{"ip":"127.0.0.1"}])"}) {
+    unreadable.push_back("&instances=" + http::percent_encode(list));
+  }
+  const auto change = batch + "&metadata=a=2";
+  for (const auto& selection : unreadable) {
+    INFO(selection);
+    CHECK(c.call("PUT", change + selection).status == 400);
+    CHECK(c.call_v2("DELETE", change + selection).status == 400);
+  }
+  CHECK(has(c.list(), R"("metadata":{"a":"1"})"));
+  for (const auto* all : {"&instances=", "&instances=%5B%5D"}) {
+    CHECK(c.call("PUT", change + all).body ==
+          R"({"updated":["127.0.0.1:8080:unknown:DEFAULT:persist"]})");
+  }
 }
 
 TEST_CASE("a batch removes the keys that it names, whatever their values") {
