@@ -19,8 +19,8 @@ def ctl(endpoints, *arguments, stdin=b"", timeout=str(PATIENCE_S)):
 def start_ctl(endpoints, *arguments, **how):
     """The running process; its output is to be read."""
     environment = dict(os.environ, TROUPE_ENDPOINTS=endpoints)
-    return subprocess.Popen([program("troupectl"), *arguments], stdin=subprocess.DEVNULL,
-                            env=environment, **{"stdout": subprocess.PIPE, **how})
+    return subprocess.Popen([program("troupectl"), *arguments], env=environment,
+                            **{"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, **how})
 
 
 def ctl_json(endpoints, *arguments):

@@ -109,6 +109,10 @@ class Network:
             home.namespace.ip("address", "add", address + "/24", "dev", bridge)
             home.namespace.ip("link", "set", bridge, "up")
 
+    def admit_native_clients(self):
+        """They use the nodes' peer addresses, so an unplugged node does not serve them."""
+        self.hub.ip("address", "add", "10.77.1.254/24", "dev", "peers")
+
     def unplug(self, node_id):
         """No other node reaches it, nor it them; each sees its own link go down, or nothing."""
         self.hub.ip("link", "set", f"peers-{node_id}", "down")
