@@ -189,6 +189,13 @@ class core {
   /// then quiesce without a peer that is not connected, and a change wakes only the replicas that
   /// it concerns. `peer` need not be a member. Every peer counts as connected at first.
   void link_changed(node_id peer, bool is_connected);
+  /// Whether the check after a restart (vote_guard.hpp) still waits for a reply from `peer`.
+  [[nodiscard]] bool awaits_reply_of(node_id peer) const {
+    return guard_.needs_commit_of(guarded(), peer);
+  }
+  /// Whether such a voter is running, but its replies cannot arrive. While that is so, the check
+  /// does not time out.
+  void replies_blocked(bool are_blocked) { guard_.replies_blocked(guarded(), are_blocked); }
   /// Every member understands commit_notice. Until this call, a leader sends an empty append
   /// instead, to which each follower responds.
   void allow_commit_notices() { may_send_commit_notices_ = true; }

@@ -67,7 +67,8 @@ bool vote_guard::is_complete(const replica& r, log_position end) const {
 // ---- missing information --------------------------------------------------------------------
 
 bool vote_guard::is_checking(const replica& r) const {
-  return r.now_ticks < checks_until_ticks_ && !reported_commit_.has_all(*r.peers, self_);
+  const bool has_time = are_replies_blocked_ || r.now_ticks < checks_until_ticks_;
+  return has_time && !reported_commit_.has_all(*r.peers, self_);
 }
 
 bool vote_guard::needs_commit_of(const replica& r, node_id peer) const {
@@ -93,6 +94,17 @@ bool vote_guard::voters_may_exceed(const replica& r, log_position end) const {
 
 void vote_guard::peer_heard(std::uint64_t now_ticks) {
   checks_until_ticks_ = std::min(checks_until_ticks_, now_ticks + election_timeout_ticks_);
+}
+
+void vote_guard::replies_blocked(const replica& r, bool are_blocked) {
+  if (are_blocked == are_replies_blocked_) {
+    return;
+  }
+  const bool was_checking = is_checking(r);
+  are_replies_blocked_ = are_blocked && was_checking;
+  if (was_checking && !are_blocked) {
+    checks_until_ticks_ = std::max(checks_until_ticks_, r.now_ticks + election_timeout_ticks_);
+  }
 }
 
 void vote_guard::commit_reported(const replica& r, node_id peer, term peer_term,

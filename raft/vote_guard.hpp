@@ -8,9 +8,10 @@
 //
 // 1. Any restart: the directory may have been restored from an old copy. The replica asks the
 //    voters what is committed, and abstains until all have replied or one election timeout has
-//    passed since the first message from a peer. It then supports only logs that include the
-//    highest reported entry. This excludes no rightful leader (Raft §5.4.3). An entry that no
-//    reachable voter knows to be committed is not protected.
+//    passed since the first message from a peer. The timeout starts again after any time in which
+//    a voter was running but could not send to this node. The replica then supports only logs that
+//    include the highest reported entry. This excludes no rightful leader (Raft §5.4.3). An entry
+//    that no reachable voter knows to be committed is not protected.
 // 2. The log is known to be a copy, so no timeout ends the doubt. The replica asks where the other
 //    voters' logs end, and supports only a log at least as complete as all of them: that log holds
 //    every committed entry that is on any disk. The doubt ends when the replica is elected, or
@@ -76,6 +77,7 @@ class vote_guard {
 
   // ---- inputs -----------------------------------------------------------------------------
   void peer_heard(std::uint64_t now_ticks);
+  void replies_blocked(const replica& r, bool are_blocked);
   void commit_reported(const replica& r, node_id peer, term peer_term, log_position committed);
   void log_end_reported(node_id peer, term peer_term, log_position end);
   /// The durable log matches that of `leader` up to `stable`, an entry of the leader's term.
@@ -96,6 +98,7 @@ class vote_guard {
   term abstains_through_;
 
   std::uint64_t checks_until_ticks_ = 0;  ///< 0: no check is needed
+  bool are_replies_blocked_ = false;      ///< the check outlasts checks_until_ticks_
   votes reported_commit_;
   log_position committed_;  ///< the highest that a peer or the tombstone reported
 

@@ -128,7 +128,45 @@ std::optional<group_problem> cluster_agreement::problem() const {
                            ", and exchanges no messages with it; both keep their data"};
 }
 
+/// A voter whose reply the check after a restart needs, and whose node accepts this node's
+/// connection but sends nothing. It may still be writing to a connection of this node's earlier
+/// process, and it may have the only copy of a write that this node has lost.
+raft::node_id cluster_agreement::blocked_voter() const {
+  const auto& core = *replica_.core;
+  const auto& facts = replica_.facts();
+  if (!core.soft().leader.is_none()) return {};
+  for (const auto id : core.peers().members()) {
+    const bool is_awaited = core.peers().is_voter(id) && core.awaits_reply_of(id);
+    if (!is_awaited || !facts.nodes->is_connected(id)) continue;
+    // A claim lasts for an election timeout after the peer's last frame, and so may the check.
+    // Looking ahead finds the silence first.
+    const auto claims = facts.nodes->claims(clock::now() + facts.election_timeout() / 4);
+    const auto claim = std::ranges::find(claims, id, &codec::process_claim::node);
+    if (claim == claims.end() || claim->accepted_round == 0) return id;
+  }
+  return {};
+}
+
+void cluster_agreement::watch_replies() {
+  constexpr std::chrono::seconds warning_interval{10};
+  const auto blocked = blocked_voter();
+  replica_.core->replies_blocked(!blocked.is_none());
+  if (blocked.is_none()) {
+    warns_at_ = clock::time_point::max();
+    return;
+  }
+  const auto now = clock::now();
+  if (now >= warns_at_) {
+    actors::log_warning(
+        "node {} accepts connections but sends nothing to this node, which does not vote without "
+        "its reply; let it connect to this node, or stop it",
+        to_string(blocked));
+  }
+  if (now >= warns_at_ || warns_at_ == clock::time_point::max()) warns_at_ = now + warning_interval;
+}
+
 void cluster_agreement::flushed() {
+  watch_replies();
   if (origin_ == raft::log_origin::own || replica_.core->is_copy()) return;
   origin_ = raft::log_origin::own;
   replica_.facts().nodes->clear_copied(replica_.spec.id);

@@ -47,7 +47,8 @@ class cluster_agreement {
 
   /// Whether the log is this node's own, or a copy that may lack entries that it has acknowledged.
   [[nodiscard]] raft::log_origin origin() const { return origin_; }
-  /// Records that a copied log has caught up, if it has.
+  /// Records that a copied log has caught up, if it has. After a restart, also tells the core
+  /// whether a voter's reply is blocked.
   void flushed();
 
   // ---- the feature level ------------------------------------------------------------------------
@@ -65,7 +66,11 @@ class cluster_agreement {
   void applied(const codec::agreement& on);
 
  private:
+  [[nodiscard]] raft::node_id blocked_voter() const;
+  void watch_replies();
+
   replica_parts& replica_;
+  clock::time_point warns_at_ = clock::time_point::max();  ///< about a blocked reply
   replica_start start_;
   raft::configuration logged_initial_;  ///< empty if the log no longer begins at index 1
   std::shared_ptr<const persistence::group_state> data_;

@@ -54,6 +54,36 @@ TEST_CASE("forgotten vote: a duplicate report after the check does not cost anot
   CHECK(grants(replica, 3));
 }
 
+TEST_CASE("forgotten vote: the check does not time out while a voter's reply is blocked") {
+  const auto timeout = options_of(1).election_timeout_ticks;
+  auto replica = restarted(log_origin::own);
+  report_commit(replica, 3, 2);
+  replica->replies_blocked(true);
+  replica->tick(20 * timeout);
+  CHECK_FALSE(grants(replica, 3));
+
+  replica->replies_blocked(false);
+  replica->tick(timeout - 1);
+  CHECK_FALSE(grants(replica, 4));
+  SECTION("the reply names an entry that the candidate is missing") {
+    replica.receive(2, 2, commit_response{.index = log_index{2}, .term = term{2}});
+    replica->tick(1);
+    CHECK_FALSE(grants(replica, 9));
+  }
+  SECTION("no reply arrives within another timeout") {
+    replica->tick(1);
+    CHECK(grants(replica, 9));
+  }
+}
+
+TEST_CASE("forgotten vote: a blocked reply does not start a check that has ended") {
+  auto replica = restarted(log_origin::own);
+  report_commit(replica, 3, 2);
+  replica->tick(options_of(1).election_timeout_ticks);
+  replica->replies_blocked(true);
+  CHECK(grants(replica, 9));
+}
+
 TEST_CASE("forgotten vote: a known copy abstains in the term reported with a peer's log end") {
   auto replica = restarted(log_origin::moved);
   report_commit(replica, 2, 2);

@@ -330,9 +330,6 @@ void rolled_back_node(cluster& c) {
   require(c.unavailable({group}, c.w.running(), patience).empty(), group + " accepts no write");
   c.w.crash(victim);
   c.w.roll_back(victim, image);
-  // Until the others give up their dead connections, their replies to the check after a restart are
-  // lost, and a late reply protects nothing (docs/specification/copies.md).
-  c.w.pass(4 * timeout + c.w.up_to(6 * timeout));
   for (const auto id : c.members) {
     if (!c.w.running().contains(id)) c.start(id);
   }
