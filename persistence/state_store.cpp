@@ -141,7 +141,7 @@ rocksdb::Options options_for(const state_store_options& wanted) {
   // Otherwise the last reader of an obsolete table deletes it, and that may be a processor.
   options.avoid_unnecessary_blocking_io = true;
   options.write_buffer_size = fitted(wanted.write_buffer_bytes, wanted);
-  options.max_manifest_file_size = manifest_bytes_max;
+  options.max_manifest_file_size = manifest_bytes_max(wanted.disk_bytes);
   // Newer versions of RocksDB raise that limit themselves, and a scrub could then not exceed it.
   [](auto& given) {
     if constexpr (requires { given.max_manifest_space_amp_pct; }) {

@@ -2,6 +2,7 @@
 // erase them. Independent of what they were. Thread-safe; its compactions block, one at a time.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -18,8 +19,13 @@ class DB;
 
 namespace troupe::persistence {
 
-/// RocksDB replaces a MANIFEST that is longer. Its list of tables fits about 2,400 of them.
-inline constexpr std::size_t manifest_bytes_max = 256U << 10U;
+/// RocksDB replaces a MANIFEST that is longer, and a scrub writes that much to make it do so. Once
+/// the list of tables alone is longer, every change writes the whole list again. A table takes 110
+/// bytes there, and each installed group of 1 MiB or more has its own. So the limit fits four
+/// tables per MiB of the disk, and at most 76,000: one for each of 55,000 groups, and 1 TB more.
+constexpr std::uint64_t manifest_bytes_max(std::uint64_t disk_bytes) {
+  return std::clamp<std::uint64_t>(disk_bytes / 2048, 256U << 10U, 8U << 20U);
+}
 
 /// A compaction then reads at most four times the bytes that it frees.
 constexpr bool is_worth_compacting(std::uint64_t deleted_bytes, std::uint64_t range_bytes) {

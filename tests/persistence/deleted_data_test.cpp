@@ -62,6 +62,7 @@ struct deleting_store {
 TEST_CASE("a scrub leaves a deleted key or an overwritten value in no file") {
   deleting_store s;
   s.options.write_table_bytes_min = GENERATE(1U, 1U << 20U);
+  s.options.disk_bytes = GENERATE(std::uint64_t{256} << 20U, UINT64_MAX);
   std::ofstream(s.options.path + "/written-back.new") << marker;
   std::ofstream(s.options.path + "/LOG.old") << marker;
   s.reopen();
@@ -77,6 +78,32 @@ TEST_CASE("a scrub leaves a deleted key or an overwritten value in no file") {
   s.reopen();
   s.scrub();  // with an empty write-ahead log from before the restart
   CHECK(s.state->view()->get("kept") == "new");
+}
+
+TEST_CASE("installing more tables than 256 KiB can list does not rewrite the MANIFEST") {
+  // With long keys, 60 groups fill as much of the list as 4,000 usual ones.
+  const std::string key(8'000, 'k');
+  const scratch_directory directory;
+  const auto from = state_store::open({.path = directory.path() + "/from"}).value();
+  state_store_options options{.path = directory.path() + "/to"};
+  options.write_table_bytes_min = 1;
+  const auto to = state_store::open(options).value();
+  const auto manifest_in_use = [&] { return read_file(options.path + "/CURRENT").value(); };
+  const auto first = manifest_in_use();
+  for (std::uint64_t id = 1; id <= 60; ++id) {
+    const raft::group_id group{id};
+    const auto state = from->open_group(group, voters_of({1})).value();
+    const auto batch = state->begin();
+    batch->own().put(key, "value");
+    REQUIRE(batch->commit({raft::log_index{5}, raft::term{1}, {}}).ok());
+    const auto snapshot = directory.path() + "/snapshot" + std::to_string(id);
+    REQUIRE(from->export_snapshot(group, snapshot));
+    REQUIRE(to->open_group(group, voters_of({1})));
+    REQUIRE(to->install_snapshot(group, snapshot).ok());
+  }
+  CHECK(manifest_in_use() == first);
+  CHECK(std::filesystem::file_size(options.path + '/' + first.substr(0, first.find('\n'))) >
+        256U << 10U);
 }
 
 TEST_CASE("a scrub does not succeed while a view can read the deleted value") {

@@ -27,6 +27,7 @@ struct faulty_state {
   std::unique_ptr<state_store> store;
   std::shared_ptr<group_state> state;
   std::uint64_t table_bytes_min;
+  std::uint64_t disk_bytes = state_store_options().disk_bytes;  ///< for reopen()
 
   explicit faulty_state(std::uint64_t table_bytes = 1U << 20U) : table_bytes_min(table_bytes) {
     reopen();
@@ -41,6 +42,7 @@ struct faulty_state {
     state_store_options options{directory.path() + "/state", 64U << 10U, 1U << 20U, &env};
     options.held_bytes_max = 256U << 10U;
     options.write_table_bytes_min = table_bytes_min;
+    options.disk_bytes = disk_bytes;
     auto opened = state_store::open(options);
     INFO((opened ? std::string() : opened.error().message()));
     REQUIRE(opened);
@@ -145,6 +147,8 @@ void lose_power_while_scrubbing(std::uint64_t step) {
   for (std::uint64_t operations = 0; was_cut; operations += step) {
     INFO("cut after " << operations << " operations");
     faulty_state s;
+    s.disk_bytes = 512U << 20U;  // a larger disk only adds writes that fill the MANIFEST
+    s.reopen();
     for (const auto last : {20U, 40U}) {
       REQUIRE(apply_up_to(*s.state, last).ok());
       REQUIRE(s.store->flush().ok());
