@@ -67,7 +67,7 @@ remedy remedy_for_handler(const shared_problem& p) {
                    action::fix_program, p.nodes, p.group);
 }
 
-/// Skipping an entry that some replica has applied may undo an acknowledged write.
+/// An entry that some replica has applied cannot be skipped.
 remedy remedy_for_suspended(const shared_problem& p, const cluster_picture& cluster) {
   remedy fix;
   fix.offer("restart " + node_names(p.nodes) + " with a fixed program", action::fix_program,
@@ -75,8 +75,7 @@ remedy remedy_for_suspended(const shared_problem& p, const cluster_picture& clus
   for (const auto* node : cluster.nodes()) {
     const auto* replica = lookup(node->replicas, p.group);
     if (replica == nullptr || p.nodes.contains(node->id) || replica->applied < p.index) continue;
-    return fix.say("; " + node_name(node->id) +
-                   " has applied the entry, so skipping it may undo an acknowledged write");
+    return fix.say("; " + node_name(node->id) + " has applied the entry, so it cannot be skipped");
   }
   if (const auto unknown = unexamined_members(cluster); !unknown.empty()) {
     return start_first(fix.say("; before skipping the entry, "), unknown);
@@ -104,14 +103,14 @@ remedy remedy_for_conflict(const shared_problem& p, const cluster_picture& clust
 remedy remedy_for_no_majority(const shared_problem& p, const cluster_picture& cluster) {
   remedy fix;
   if (const auto unknown = unexamined_members(cluster); !unknown.empty()) {
-    return start_first(fix, unknown).say(": another replica may make a majority");
+    start_first(fix, unknown).say(": another replica may make a majority. If that is impossible, ");
   }
   inspect_first(fix, "fix the processor, and compare the replicas: ", p.group)
       .say(
           "; then copy each node's data directory: the other replicas are overwritten by the one "
           "that you keep");
   for (const auto id : p.nodes) {
-    fix.offer(fix.options.empty() ? ": " : "; or: ", {action::keep_replica, id, p.group});
+    fix.offer(id == *p.nodes.begin() ? ": " : "; or: ", {action::keep_replica, id, p.group});
   }
   return fix;
 }
@@ -177,6 +176,7 @@ remedy remedy_for(const shared_problem& p, const cluster_picture& cluster) {
         "processor deterministic");
   }
   if (p.kind == "no_majority") return remedy_for_no_majority(p, cluster);
+  // Only nodes of 0.6.0 and earlier report this, and they reject `group keep` for it.
   if (p.kind == "data_differs") {
     return remedy(
         "start the nodes that are down. If this lasts, each node's log names those that "

@@ -33,6 +33,11 @@ codec::hash_reply compared_replica::respond(raft::log_index index, raft::log_ind
                                             clock::time_point now) {
   if (wants_data(*entry_)) return {hash_progress::needs_data};
   const bool applies = refresh();
+  // This state is about to be replaced. Its hash could only stop the replicas that must do that.
+  if (const auto state = entry_->monitor()->facts().fault().state;
+      state == codec::replica_state::diverged || state == codec::replica_state::applied_skipped) {
+    return {};
+  }
   if (const auto kept = std::ranges::find(hashes_, index, &group_content::index);
       kept != hashes_.end()) {
     // The requester may have restarted, and forgotten that all were equal.

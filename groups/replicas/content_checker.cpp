@@ -17,6 +17,8 @@ namespace {
 /// Between two checks of the same group, and of any two groups.
 constexpr std::chrono::milliseconds same_group_pause{5'000};
 constexpr std::chrono::milliseconds next_group_pause{200};
+/// The checks of other groups between two checks of one that has stopped.
+constexpr std::int64_t checks_per_recheck = same_group_pause / next_group_pause;
 constexpr int pause_per_reading = 200;
 /// A slice that takes longer was interrupted, for example because the process was paused.
 constexpr std::chrono::milliseconds slice_time_max{50};
@@ -224,10 +226,23 @@ class content_checker::worker {
     std::erase_if(due_, [this](const auto& each) { return !replicas_.contains(each.first); });
   }
 
+  /// Only a comparison resumes a group that has no majority, and a pass over thousands of groups
+  /// takes an hour.
+  void put_stopped_groups_first() {
+    checks_until_recheck_ = checks_per_recheck;
+    for (const auto& entry : node_.groups->all()) {
+      const auto differs = entry->differs();
+      if (!differs || !differs->has_no_majority) continue;
+      left_.push_back(entry->id());
+      ++checks_until_recheck_;
+    }
+  }
+
   void check_next(clock::time_point now) {
     if (left_.empty()) begin_pass();
     check_at_ = now + pause_;
     if (left_.empty() || !snapshotter_job_.expired()) return;
+    if (--checks_until_recheck_ <= 0) put_stopped_groups_first();
     const auto entry = node_.groups->find(left_.back());
     left_.pop_back();
     if (!entry || !entry->monitor()->facts().members.contains(node_.facts->self)) return;
@@ -271,6 +286,7 @@ class content_checker::worker {
   std::map<raft::group_id, compared_replica> replicas_;
   due_times due_;                     ///< of the replicas that have work
   std::vector<raft::group_id> left_;  ///< of this pass over the groups
+  std::int64_t checks_until_recheck_ = checks_per_recheck;
   std::chrono::milliseconds pause_{};
   clock::time_point check_at_;
   clock::time_point paid_until_{};  ///< the end of the pause for what the checks have read

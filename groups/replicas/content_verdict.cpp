@@ -29,10 +29,9 @@ void record_difference(group_entry& entry, const collected_hashes& found, raft::
   const auto known = entry.differs();
   if (known && (known->is_ours || known->has_no_majority) && all == verdict_on_data::open) return;
   const bool is_ours = all == verdict_on_data::wrong;
-  const bool has_no_majority =
-      can_rebuild && agreeing(own, others) + nodes.size() == members &&
-      weigh(own, others, members, raft::log_index::max()) == verdict_on_data::open;
-  const difference now{own.content.index, is_ours, has_no_majority, all == verdict_on_data::open};
+  // Any of the replicas may be the wrong one, also if a missing member could decide it.
+  const bool has_no_majority = can_rebuild && all == verdict_on_data::open;
+  const difference now{own.content.index, is_ours, has_no_majority};
   if (known == now) return;
   entry.set_differs(now);
   for (const auto node : nodes) {

@@ -2,7 +2,6 @@
 
 #include <string_view>
 
-#include "codec/feature.hpp"
 #include "groups/tables/local_groups.hpp"
 
 namespace troupe::groups {
@@ -79,8 +78,8 @@ group_problem suspended_problem(const std::string& group, const actors::replica_
   const auto term = to_string(at.term);
   const auto* fix = facts.advice.successor.is_none()
                         ? "Deploy a fixed program, or skip the entry on every replica: "
-                        : "Other replicas have applied it, so fix this node or its program. "
-                          "Skipping would undo a write that may have been acknowledged: ";
+                        : "Other replicas have applied it, so fix this node or its program, or "
+                          "rebuild this replica from them: ";
   return {problem_kind::suspended,
           "entry " + index + " of term " + term +
               " crashed the process twice, so this replica is suspended. " + fix +
@@ -171,17 +170,7 @@ void describe_processor(const actors::apply_monitor& monitor, group_status& stat
 }
 
 void describe_difference(const group_entry& entry, group_status& status) {
-  const auto found = entry.differs();
-  if (!found || status.replicas_differ) return;
-  status.replicas_differ = true;
-  // An older node would take a replica with this problem to be out of service.
-  const bool is_understood = codec::supports(entry.level(), codec::feature::undecided_differences);
-  if (!found->is_undecided || !is_understood) return;
-  status.problems.push_back(
-      {problem_kind::data_differs,
-       "the replicas hold different data at entry " + to_string(found->at) +
-           ", and too few independent ones agree to repair it. See troupectl doctor",
-       found->at});
+  if (entry.differs()) status.replicas_differ = true;
 }
 
 error out_of_service(const std::string& group, replica_state state) {

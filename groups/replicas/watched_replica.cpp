@@ -149,9 +149,7 @@ void watched_replica::check_data(const replica_set& all, const actors::replica_f
   const auto content = facts.kept_at.is_none() ? entry_->differs() : std::nullopt;
   if (digests.outcome == digest_outcome::outvoted) return set(replica_state::diverged, digests.at);
   if (content && content->is_ours) return set(replica_state::diverged, content->at);
-  if (content && content->has_no_majority && facts.members.learners.empty()) {
-    return set(replica_state::no_majority, {});
-  }
+  if (content && content->has_no_majority) return set(replica_state::no_majority, {});
   if (!is_open) return set(replica_state::healthy, {});
   if (now - *open_since_ >= open_difference_grace) set(replica_state::no_majority, digests.at);
 }

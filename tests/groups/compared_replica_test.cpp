@@ -4,7 +4,6 @@
 #include <catch2/catch.hpp>
 #include <deque>
 
-#include "groups/replicas/problems.hpp"
 #include "persistence/memory_state.hpp"
 
 namespace compared_replica_test {
@@ -225,18 +224,30 @@ TEST_CASE("a member that lags does not restart the others' comparison") {
   CHECK(t.members[2].is_wrong());
 }
 
-TEST_CASE("a difference that nothing repairs is reported as a problem") {
+TEST_CASE("a difference has no majority while the replica that would decide is a copy or down") {
   trio t;
-  const bool is_copy = GENERATE(false, true);
-  if (is_copy) t.members[1].entry->copied(log_index{1});
+  const auto witness = GENERATE(as<std::string>{}, "independent", "copy", "down");
+  if (witness == "copy") t.members[1].entry->copied(log_index{1});
+  t.members[1].is_down = witness == "down";
   t.members[2].state.apply({{"dz", "wrong"}});
   t.check(0);
-  CHECK(t.members[2].is_wrong() == !is_copy);
-  group_status status;
-  groups::describe_difference(*t.members[0].entry, status);
-  CHECK(status.replicas_differ);
-  CHECK(std::ranges::count(status.problems, problem_kind::data_differs, &group_problem::kind) ==
-        (is_copy ? 1 : 0));
+  CHECK(t.members[2].is_wrong() == (witness == "independent"));
+  for (const auto* m : {&t.members[0], &t.members[2]}) {
+    CHECK(m->entry->differs().value().has_no_majority == (witness != "independent"));
+  }
+}
+
+TEST_CASE("a replica that waits to be rebuilt does not stop the others") {
+  trio t;
+  t.members[1].entry->copied(log_index{1});
+  t.members[2].state.apply({{"dz", "wrong"}});
+  t.check(0);
+  REQUIRE(t.members[0].entry->differs());
+  t.members[2].entry->monitor()->record([](actors::replica_facts& f) {
+    f.difference = {codec::replica_state::diverged, {}};
+  });
+  t.check(0);
+  CHECK_FALSE(t.members[0].entry->differs());
 }
 
 }  // namespace compared_replica_test

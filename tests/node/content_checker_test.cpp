@@ -7,6 +7,7 @@
 
 #include "cluster_fixture.hpp"
 #include "codec/group_name.hpp"
+#include "groups/replicas/control.hpp"
 #include "persistence/database/rocks_pointer.hpp"
 #include "tests/actors/actor_fixture.hpp"
 
@@ -31,6 +32,16 @@ class nondeterministic : public counter {
     return counter::apply(c, batch);
   }
 };
+
+/// Changes the state of the group "counter" in the data directory of a stopped node.
+void add_stray_key(const std::string& data) {
+  persistence::rocks_pointer opened = nullptr;
+  REQUIRE(rocksdb::DB::Open({}, data + "/state", &opened).ok());
+  const auto db = persistence::take_database(opened);
+  const auto keys =
+      persistence::state_key({codec::group_id_of("counter"), {}}, persistence::state_space::data);
+  REQUIRE(db->Put({}, keys + "stray", "1").ok());
+}
 
 /// Node 1 of six. Its group is on three of them, and its replica has applied entry 7.
 struct checker_rig {
@@ -258,14 +269,7 @@ TEST_CASE("a value that changes outside apply is found and repaired under steady
            cluster::group_of(c.at(3)).level >= codec::group_level::level_5;
   }));
   c.stop(wrong);
-  {
-    persistence::rocks_pointer opened = nullptr;
-    REQUIRE(rocksdb::DB::Open({}, data + "/state", &opened).ok());
-    const auto db = persistence::take_database(opened);
-    const auto keys =
-        persistence::state_key({codec::group_id_of("counter"), {}}, persistence::state_space::data);
-    REQUIRE(db->Put({}, keys + "stray", "1").ok());
-  }
+  add_stray_key(data);
   const std::jthread writer([group = c.at(1).group("counter")](const std::stop_token& stop) {
     while (!stop.stop_requested()) group.propose("1").wait();
   });
@@ -280,6 +284,62 @@ TEST_CASE("a value that changes outside apply is found and repaired under steady
     });
     return is_equal.get();
   }));
+}
+
+TEST_CASE("two replicas that differ stop until the third returns or an operator keeps one") {
+  const bool is_kept = GENERATE(false, true);
+  std::string data;
+  cluster c(3, {"counter"}, [&](node_options& o) { data = o.data_directory; });
+  const raft::node_id absent{2};
+  const raft::node_id wrong{3};
+  REQUIRE(eventually([&] {
+    return c.at(1).group("counter").propose("1").get() &&
+           cluster::group_of(c.at(3)).level >= codec::group_level::level_5;
+  }));
+  c.stop(wrong);
+  add_stray_key(data);
+  c.stop(absent);
+  c.start(wrong);
+  const auto replica = [&](std::uint64_t id) { return c.at(id).inside().groups->find("counter"); };
+  const auto has_stopped = [&](std::uint64_t id) {
+    return replica(id)->monitor()->state() == codec::replica_state::no_majority;
+  };
+  const auto reads = [&](std::uint64_t id) {
+    return c.at(id).group("counter").query("").get().has_value();
+  };
+  REQUIRE(eventually([&] { return has_stopped(1) && has_stopped(3); }));
+  CHECK_FALSE(reads(1));
+  CHECK_FALSE(reads(3));
+
+  if (is_kept) {
+    std::promise<bool> kept;
+    groups::send_control(replica(1), {codec::control_kind::keep, 1}, true,
+                         [&kept](const result& r) { kept.set_value(r.has_value()); });
+    REQUIRE(kept.get_future().get());
+  } else {
+    c.start(absent);
+  }
+  REQUIRE(eventually([&] { return !replica(3)->monitor()->facts().rebuilt_at.is_none(); }));
+  CHECK(eventually([&] { return reads(1) && reads(3); }));
+  CHECK(eventually([&] { return cluster::same_content(c.at(1), c.at(3)); }));
+}
+
+TEST_CASE("a group that has stopped is checked again before a long pass ends") {
+  checker_rig r(codec::group_level::level_1);
+  for (int i = 0; i < 200; ++i) {
+    const auto name = "other" + std::to_string(i);
+    r.add(std::make_shared<groups::group_entry>(name, codec::group_id_of(name)),
+          codec::group_level::level_1);
+  }
+  r.entry->set_differs(groups::difference{raft::log_index{7}, false, true});
+  int checks = 0;
+  for (int i = 0; i < 100; ++i) {
+    REQUIRE(r.t.pass_until([&] { return !r.link->requests.empty(); }));
+    const auto asked = std::exchange(r.link->requests, {});
+    checks += static_cast<int>(std::ranges::count_if(
+        asked, [](const auto& each) { return each.request.data.view() == "g"; }));
+  }
+  CHECK(checks > 2 * 2);  // each check asks two nodes, and a pass has only one of this group
 }
 
 }  // namespace content_checker_test

@@ -27,4 +27,14 @@ TEST_CASE("a command that gives up a replica's data is never the first that is o
   CHECK_THAT(text.substr(text.find("troupectl ")), Catch::StartsWith("troupectl group show a;"));
 }
 
+TEST_CASE("a group without a majority has a way out even if a node does not return") {
+  auto seen = healthy();
+  seen.nodes.pop_back();
+  for (auto& node : seen.nodes) node.replicas["a"].problems = {{"no_majority", "why"}};
+  std::string advice;
+  for (const auto& found : diagnose(seen).findings) advice += found.remedy.text + '\n';
+  CHECK_THAT(advice, Contains("another replica may make a majority") &&
+                         Contains(": troupectl group keep a --node 1"));
+}
+
 }  // namespace troupe::health::testing
