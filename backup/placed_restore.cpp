@@ -23,6 +23,10 @@ error error_of(const call_result& reply) {
   return reply ? error{} : reply.error();
 }
 
+call_message check_request(const std::vector<std::string>& groups, const std::string& origin) {
+  return {{{"ask", "check"}, {"groups", groups}, {"replace", origin.empty()}, {"origin", origin}}};
+}
+
 error unreadable_backup(std::string why) {
   return {error_code::storage_failed, std::move(why), {}};
 }
@@ -33,7 +37,7 @@ bool is_abandoned(const placement::directory& state, raft::node_id id, const wan
                   std::uint64_t now_ms) {
   const auto* const record = placement::lookup(state.nodes, id);
   const bool is_gone = record == nullptr || record->is_given_up() || state.is_lost(*record, now_ms);
-  return is_gone && share.allows_failures && share.ids.size() == share.groups.size();
+  return is_gone && share.allows_failures;
 }
 
 std::optional<restore_plan> given_up(raft::node_id id, const wanted_restore& share) {
@@ -41,7 +45,7 @@ std::optional<restore_plan> given_up(raft::node_id id, const wanted_restore& sha
   for (const auto& group : share.groups) {
     ended.failed[group] = "node " + to_string(id) +
                           " was lost while it restored the group, which may have either state. "
-                          "Select the group and restore it again, replacing its data";
+                          "Repeat the restore, which says whether the group needs a rescue";
   }
   return ended;
 }
@@ -115,13 +119,25 @@ error placed_restore::other_restore() const {
   return {};
 }
 
-error placed_restore::objection_to(const std::vector<std::string>& groups, bool replace,
+error placed_restore::objection_to(const std::vector<std::string>& groups,
+                                   const std::string& origin,
                                    const std::set<std::string>& independent,
                                    std::map<std::string, std::string>& failed) const {
   if (auto why = other_restore(); why.code != error_code::ok) return why;
   const auto state = directory();
   const auto reached = calls_.reached();
-  restore_shares shares;
+  const auto is_reached = [&](const auto& node) { return placement::has(reached, node.first); };
+  if (!independent.empty() && !std::ranges::all_of(state->nodes, is_reached)) {
+    // The directory may name other voters by now, and wait forever for the group to follow.
+    auto ask = check_request({}, {});
+    ask.fields["may_be_stranded"] = independent;
+    for (const auto& [id, reply] : calls_.call_all(ask)) {
+      if (!reply || !reply->fields.contains("stranded")) continue;
+      failed.merge(reply->fields.at("stranded").get<std::map<std::string, std::string>>());
+    }
+  }
+  error down;
+  std::vector<std::string> with_majority;
   for (const auto& name : groups) {
     const auto* const id = placement::lookup(state->group_ids, name);
     if (id == nullptr && state->is_kind(std::string(codec::kind_named_by(name)))) continue;
@@ -129,21 +145,37 @@ error placed_restore::objection_to(const std::vector<std::string>& groups, bool 
     const auto& group = state->groups.at(*id);
     for (const auto voter : group.desired.voters) {
       if (placement::has(reached, voter) || independent.contains(name)) continue;
-      return {error_code::refused,
+      down = {error_code::refused,
               "node " + to_string(voter) + " votes in group " + name +
                   " and is down: start it, or wait until its replicas are replaced",
               {}};
     }
+    if (failed.contains(name)) continue;
     if (has_majority_among(group.desired.voters, reached)) {
-      shares[restoring_node(group, calls_.self(), reached)].push_back(name);
+      with_majority.push_back(name);
     } else {
       failed[name] = missing_voter({{name, {}, group.desired.voters}}, reached);
     }
   }
+  // A group whose only voter is down gets no new replicas, so that advice comes first.
+  const bool is_down = down.code != error_code::ok;
+  auto why = objection_to_data(with_majority, is_down ? std::string() : origin);
+  return why.code != error_code::ok ? why : down;
+}
+
+error placed_restore::objection_to_data(const std::vector<std::string>& groups,
+                                        const std::string& origin) const {
+  const auto state = directory();
+  const auto reached = calls_.reached();
+  restore_shares shares;
+  for (const auto& name : groups) {
+    const auto* const id = placement::lookup(state->group_ids, name);
+    if (id == nullptr) continue;
+    shares[restoring_node(state->groups.at(*id), calls_.self(), reached)].push_back(name);
+  }
   std::vector<pending_call> checks;
   for (const auto& [id, names] : shares) {
-    checks.push_back(
-        calls_.start(id, {{{"ask", "check"}, {"groups", names}, {"replace", replace}}}));
+    checks.push_back(calls_.start(id, check_request(names, origin)));
   }
   for (auto& check : checks) {
     if (const auto reply = check.wait(); !reply) return reply.error();
@@ -190,6 +222,7 @@ raft::expected<restore_steps::progress, error> placed_restore::advance(restore_p
     wanted_restore share{std::to_string(name), groups, true};
     share.allows_failures = plan.allows_failures;
     share.hold = plan.hold;
+    share.origin = plan.origin;
     for (const auto& group : groups) {
       if (const auto found = plan.ids.find(group); found != plan.ids.end()) {
         share.ids.insert(*found);
@@ -266,6 +299,7 @@ error placed_restore::send(raft::node_id to, const wanted_restore& share,
                   {"groups", share.groups},
                   {"ids", std::move(ids)},
                   {"hold", share.hold},
+                  {"origin", share.origin},
                   {"allows_failures", share.allows_failures}});
   std::uint64_t offset = 0;
   std::string unsent;
@@ -318,6 +352,12 @@ call_result placed_restore::answer(const call_message& request) {
     return reply;
   }
   const auto groups = fields.value("groups", std::vector<std::string>{});
+  if (ask == "check" && fields.contains("may_be_stranded")) {
+    const auto names = fields.at("may_be_stranded").get<std::vector<std::string>>();
+    call_message reply;
+    reply.fields["stranded"] = own_share_.stranded_among(names, true);
+    return reply;
+  }
   if (ask == "check") {
     const auto state = directory();
     for (const auto& name : groups) {
@@ -326,15 +366,18 @@ call_result placed_restore::answer(const call_message& request) {
       if (entry ? !entry->is_stand_in() : state->is_kind(std::string(codec::kind_named_by(name)))) {
         continue;
       }
-      return reply_with({error_code::refused, "it does not run group " + name + " yet", {}});
+      return reply_with({error_code::no_leader, "it does not run group " + name + " yet", {}});
     }
-    return reply_with(own_share_.objection_to(groups, fields.at("replace") == true));
+    // An earlier release sends no origin.
+    const auto origin = fields.at("replace") == true ? "" : fields.value("origin", "unknown");
+    return reply_with(own_share_.objection_to(groups, origin));
   }
   const auto backup = fields.at("backup").get<std::string>();
   if (ask == "begin") {
     wanted_restore share{backup, groups, true};
     share.allows_failures = fields.value("allows_failures", false);
     share.hold = fields.value("hold", std::uint64_t{0});
+    share.origin = fields.value("origin", "");
     for (const auto& [name, id] : fields.value("ids", std::map<std::string, std::uint64_t>{})) {
       share.ids.emplace(name, id);
     }

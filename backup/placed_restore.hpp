@@ -29,11 +29,15 @@ class placed_restore {
 
   /// This node's view; empty if the cluster has no directory.
   [[nodiscard]] std::shared_ptr<const placement::directory> directory() const;
-  /// Why the groups cannot be restored now: a voter is down, or one has data and not `replace`.
+  /// Why the groups cannot be restored now: a voter is down, or as for objection_to_data().
   /// A voter of an `independent` group may be down. Without a majority it is added to `failed`.
-  [[nodiscard]] error objection_to(const std::vector<std::string>& groups, bool replace,
+  [[nodiscard]] error objection_to(const std::vector<std::string>& groups,
+                                   const std::string& origin,
                                    const std::set<std::string>& independent,
                                    std::map<std::string, std::string>& failed) const;
+  /// Asks one voter of each group for restorer::objection_to().
+  [[nodiscard]] error objection_to_data(const std::vector<std::string>& groups,
+                                        const std::string& origin) const;
   /// Error change_pending: another node coordinates a restore, or a share is being restored.
   [[nodiscard]] error other_restore() const;
   /// Whether this node is checking or restoring a backup. Does not block.

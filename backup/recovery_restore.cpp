@@ -88,7 +88,10 @@ raft::expected<wanted_restore, error> wanted_from(const std::string& file,
         (file + " has no group, whole app or kind named '").append(name).append("'"));
   }
   for (const auto& app : head->apps) {
-    if (prefixes.contains(app.name)) wanted.apps.push_back(app);
+    // A kind without groups still has its replicas and zones.
+    if (prefixes.contains(app.name) || (options.only.empty() && app.is_kind())) {
+      wanted.apps.push_back(app);
+    }
   }
   if (options.only.empty()) wanted.optional = head->unregistered;
   wanted.backup = std::to_string(identity);

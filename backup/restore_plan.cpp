@@ -8,7 +8,7 @@
 #include "codec/group_name.hpp"
 #include "codec/short_listing.hpp"
 #include "codec/unnamed_group.hpp"
-#include "groups/index_margin.hpp"
+#include "persistence/wording.hpp"
 
 namespace troupe::groups {
 
@@ -51,11 +51,6 @@ std::string objection_to_app(const placement::directory& cluster, const placemen
   if (saved.is_kind() != app.is_kind()) {
     return std::string("is a kind only in ") + (app.is_kind() ? "this cluster" : "the backup") +
            ": use another cluster, or choose other groups with --group";
-  }
-  // This cluster's zones may have other names, so only an operator can choose them.
-  if (saved.has_zones && cluster.layout_of(app.name).zones.empty()) {
-    return "had to stay in certain zones when it was saved: first run troupectl placement kind " +
-           app.name + " --zones, with those of this cluster that may hold it";
   }
   if (app.is_kind()) return objection_to_version(cluster, app.name, saved.version);
   if (cluster.is_resharding(app.name)) return "is being resharded: wait until that has ended";
@@ -186,11 +181,22 @@ std::vector<std::string> shards_in(const restore_plan& plan) {
   return shards;
 }
 
-raft::log_index restored_index(raft::log_index last, std::uint64_t now_ms) {
-  // Whatever the clock says, versions must stay exact as numbers in JavaScript.
-  constexpr std::uint64_t now_ms_max = (std::uint64_t{1} << 52U) / 1000;
-  return raft::log_index{
-      std::max(last.value() + index_margin, std::min(now_ms, now_ms_max) * 1000)};
+std::vector<std::string> shards_to_unmark(const restore_plan& plan) {
+  std::set<std::string_view> unfinished;
+  for (const auto& [name, cause] : plan.failed) unfinished.insert(codec::app_of_shard(name));
+  auto shards = shards_in(plan);
+  std::erase_if(shards, [&](const auto& s) { return unfinished.contains(codec::app_of_shard(s)); });
+  shards.insert(shards.end(), plan.kept.begin(), plan.kept.end());
+  return shards;
+}
+
+std::string stranded_group(const std::string& name, const raft::configuration& peers,
+                           const std::vector<raft::node_id>& reached) {
+  const bool is_alone = peers.voters.size() == 1 && peers.members().size() > 1;
+  if (!is_alone || placement::has(reached, peers.voters.front())) return {};
+  return "node " + to_string(peers.voters.front()) + " is the only voter of group " + name +
+         ", as during a restore, and is down: start it, or if it is permanently lost, run " +
+         persistence::worded("troupectl rescue", "rescue_cluster()") + ". Then repeat the restore";
 }
 
 std::string missing_voter(const std::vector<restored_group>& groups,
@@ -257,7 +263,9 @@ std::string encode_plan(const restore_plan& plan) {
   if (!plan.paused.empty()) all["paused"] = plan.paused;
   if (plan.hold != 0) all["hold"] = plan.hold;
   if (plan.allows_failures) all["allows_failures"] = true;
-  if (plan.replaces) all["replaces"] = true;
+  if (!plan.origin.empty()) all["origin"] = plan.origin;
+  if (plan.is_marked) all["is_marked"] = true;
+  if (!plan.kept.empty()) all["kept"] = plan.kept;
   if (!plan.failed.empty()) all["failed"] = plan.failed;
   if (!plan.warned.empty()) all["warned"] = plan.warned;
   if (!plan.earlier.empty()) all["earlier"] = encode_groups(plan.earlier);
@@ -285,7 +293,9 @@ raft::expected<restore_plan, std::string> decode_plan(std::string_view record) {
     plan.groups = decode_groups(read.at("groups"));
     plan.hold = read.value("hold", std::uint64_t{0});
     plan.allows_failures = read.value("allows_failures", false);
-    plan.replaces = read.value("replaces", false);
+    plan.origin = read.value("origin", "");
+    plan.is_marked = read.value("is_marked", false);
+    plan.kept = read.value("kept", plan.kept);
     plan.failed = read.value("failed", plan.failed);
     plan.warned = read.value("warned", plan.warned);
     plan.earlier = decode_groups(read.value("earlier", nlohmann::json::array()));
@@ -326,6 +336,26 @@ restore_step step_of(const restored_group& wanted, const group_status& now,
   return step_of(running, now);
 }
 
+std::vector<raft::node_id> remaining_voters(const restored_group& wanted,
+                                            const raft::core_status& now,
+                                            const placement::directory& cluster,
+                                            std::uint64_t now_ms) {
+  auto voters = wanted.voters;
+  // Only the leader's configuration is surely the newest.
+  if (now.soft.role != raft::role::leader) return voters;
+  std::erase_if(voters, [&](raft::node_id id) { return !now.peers.contains(id); });
+  if (cluster.mode == placement::placement_mode::disabled) return voters;
+  std::erase_if(voters, [&](raft::node_id id) {
+    const auto* const node = placement::lookup(cluster.nodes, id);
+    return id != now.self && (node == nullptr || node->is_given_up());
+  });
+  auto running = voters;
+  std::erase_if(running, [&](raft::node_id id) {
+    return id != now.self && cluster.is_lost(cluster.nodes.at(id), now_ms);
+  });
+  return has_majority_among(voters, running) ? running : voters;
+}
+
 std::vector<due_step> next_steps(const restore_plan& plan, const node_status& now) {
   // One stage, because a sole voter may have to become leader again.
   const auto stage = [](restore_step s) { return std::max(s, restore_step::stand_alone); };
@@ -362,6 +392,9 @@ codec::membership_request standing_alone(const group_status& now) {
     if (id != now.core.self) {
       wanted.changes.push_back({change_kind::add_learner, id, {}});
     }
+  }
+  if (!wanted.changes.empty()) {
+    wanted.changes.push_back({change_kind::add_voter, now.core.self, {}});  // see closes_group()
   }
   return wanted;
 }

@@ -8,6 +8,7 @@
 // No group installs its state until all have a sole voter, and none restores its voters until all
 // have their states. So after any interruption, continuing from the current status completes it.
 // The groups of kinds are independent, so each takes these steps without waiting for any other.
+// From stand_alone until its voters are back, a group is closed: see groups/member/closure.hpp.
 #pragma once
 
 #include <cstdint>
@@ -58,11 +59,17 @@ struct restore_plan {
   std::set<std::string> paused{};
   /// The number of its hold in the directory; 0 if it pauses placement instead.
   std::uint64_t hold = 0;
+  /// Empty if the groups' data may be discarded. Otherwise it identifies the client's backup, also
+  /// in a share, so that a repetition recognizes the groups that are restored already.
+  std::string origin{};
+  /// The shards have their marks. They are not marked again, because a closed one would not reply.
+  bool is_marked = false;
+  /// Marked shards that are no longer among `groups`, because their app had data by then.
+  std::set<std::string> kept{};
 
-  // The rest concerns only the groups of kinds.
+  // The rest concerns mainly the groups of kinds. If another group fails, so does the restore.
   bool allows_failures = false;                 ///< the client reports them
-  bool replaces = false;                        ///< data may be discarded, also by a repetition
-  std::map<std::string, std::string> failed{};  ///< with their causes; they are unchanged
+  std::map<std::string, std::string> failed{};  ///< with their causes
   std::set<std::string> warned{};               ///< a voter was down, and has yet to get the state
   std::vector<restored_group> earlier{};        ///< by a restore whose failed groups this repeats
   friend bool operator==(const restore_plan&, const restore_plan&) = default;
@@ -71,9 +78,13 @@ struct restore_plan {
 /// The plan's groups that are one of several shards of an app, or `paused`.
 std::vector<std::string> shards_in(const restore_plan& plan);
 
-/// The index of a restored state: beyond `last`, and at least the time in microseconds. A log grows
-/// more slowly, so no index repeats one of the saved cluster or of an earlier restore.
-raft::log_index restored_index(raft::log_index last, std::uint64_t now_ms);
+/// Those whose marks are finished at the end: all but the apps that are only partly restored.
+std::vector<std::string> shards_to_unmark(const restore_plan& plan);
+
+/// What to do if the only voter in `peers` has learners, as during a restore, and is not among the
+/// sorted nodes `reached`. Otherwise empty.
+std::string stranded_group(const std::string& name, const raft::configuration& peers,
+                           const std::vector<raft::node_id>& reached);
 
 /// Names a voter that is not among the sorted nodes `reached`; empty if there is none.
 std::string missing_voter(const std::vector<restored_group>& groups,
@@ -141,6 +152,13 @@ restore_step step_of(const restored_group& wanted, const group_status& now);
 restore_step step_of(const restored_group& wanted, const group_status& now,
                      const std::vector<raft::node_id>& reached);
 
+/// The voters that can still come back. An operator may have removed some from the group, and
+/// placement replaces a minority that it finds to be lost.
+std::vector<raft::node_id> remaining_voters(const restored_group& wanted,
+                                            const raft::core_status& now,
+                                            const placement::directory& cluster,
+                                            std::uint64_t now_ms);
+
 struct due_step {
   restore_step step = restore_step::none;
   group_status group;
@@ -151,7 +169,7 @@ struct due_step {
 std::vector<due_step> next_steps(const restore_plan& plan, const node_status& now);
 bool is_carried_out(const restore_plan& plan, const node_status& now);
 
-/// Demotes every voter except this node.
+/// Demotes every voter except this node, and closes the group.
 codec::membership_request standing_alone(const group_status& now);
 /// Promotes each former voter again, as soon as it has the state.
 codec::membership_request bringing_back(const restored_group& wanted, const group_status& group,

@@ -8,8 +8,11 @@
 #include "backup/awaited.hpp"
 #include "backup/cluster_survey.hpp"
 #include "backup/directory_calls.hpp"
+#include "backup/restored_data.hpp"
 #include "backup/restored_state.hpp"
 #include "cluster/directory/cluster_directory.hpp"
+#include "codec/feature.hpp"
+#include "codec/group_name.hpp"
 #include "node/node_internals.hpp"
 
 namespace troupe::groups {
@@ -19,17 +22,28 @@ namespace {
 constexpr std::chrono::milliseconds between_repeats{1'000};
 /// A kind's group whose step takes longer makes room for others, or fails without a majority.
 constexpr std::chrono::seconds step_patience{10};
+/// After a state has taken longer to make, the log has probably grown, if only by a comparison.
+constexpr std::chrono::milliseconds status_age_max{50};
 
 /// Nothing of the restore is in its log.
 bool is_untouched(const restored_group& wanted, const raft::core_status& now) {
   return now.applied < wanted.at && now.peers.voters == wanted.voters && !now.peers.is_joint();
 }
 
+bool is_voter_in(const raft::core_status& now) {
+  return now.peers.is_voter(now.self);
+}
+
 }  // namespace
 
 restore_steps::restore_steps(node& on, const state_copies& states, const std::string& file,
                              restore_plan& plan, std::function<bool()> is_stopped)
-    : node_(on), states_(states), backup_(file), plan_(plan), is_stopped_(std::move(is_stopped)) {
+    : node_(on),
+      states_(states),
+      backup_(file),
+      plan_(plan),
+      is_stopped_(std::move(is_stopped)),
+      writes_records_(codec::supports(agreed_level(on), codec::feature::closed_groups)) {
   for (const auto& group : plan.groups) {
     const auto* const id = placement::lookup(plan.ids, group.name);
     id != nullptr ? waiting_.push_back({group, *id}) : together_.groups.push_back(group);
@@ -50,10 +64,41 @@ restore_steps::progress restore_steps::advance() {
   if (!is_together_done_) out.obstacle = missing_voter(together_.groups, reached_);
   if (out.obstacle.empty() && !stalled_.empty()) out.obstacle = stalled_.begin()->second;
   out.is_done = is_together_done_ && active_.empty() && waiting_.empty();
-  if (!out.is_done) return out;
-  plan_.groups = together_.groups;
-  plan_.groups.insert(plan_.groups.end(), restored_.begin(), restored_.end());
+  if (out.is_done) plan_.groups = restored_;
   return out;
+}
+
+void restore_steps::abandon() {
+  if (std::exchange(is_abandoned_, true)) return;
+  for (const auto& group : together_.groups) {
+    const auto entry = node_.inside().groups->find(group.name);
+    if (entry && !is_together_done_) waiting_.push_back({group, entry->id()});
+  }
+  is_together_done_ = true;
+  for (auto& group : active_) group.wanted.at = {};
+  for (auto& group : waiting_) group.wanted.at = {};
+}
+
+void restore_steps::drop_lost_voters(restored_group& wanted, const group_status& now) const {
+  auto& cluster = *node_.inside().cluster;
+  const auto now_ms = cluster.now_ms();
+  cluster.read([&](const placement::directory& state) {
+    wanted.voters = remaining_voters(wanted, now.core, state, now_ms);
+  });
+}
+
+void restore_steps::finish(const restored_group& wanted, raft::group_id id) {
+  if (is_abandoned_ || plan_.failed.contains(wanted.name)) return;
+  // A rescue moves the index too, so having applied `at` does not prove that it has the state.
+  if (writes_records_) {
+    const auto record = restore_record_of(states_, id);
+    if (!record || record->at < wanted.at) {
+      plan_.failed[wanted.name] =
+          record ? "it was rescued during the restore" : record.error().message;
+      return;
+    }
+  }
+  restored_.push_back(wanted);
 }
 
 bool restore_steps::advance_together(node_status now) {
@@ -62,8 +107,14 @@ bool restore_steps::advance_together(node_status now) {
     if (const auto entry = node_.inside().groups->find(group.name)) ids.push_back(entry->id());
   }
   for (auto& [id, status] : local_statuses(node_, ids)) now.groups.push_back(std::move(status));
+  std::map<std::string, restored_group*> by_name;
+  for (auto& group : together_.groups) by_name.emplace(group.name, &group);
+  for (const auto& group : now.groups) {
+    if (group.available) drop_lost_voters(*by_name.at(group.name), group);
+  }
   if (is_carried_out(together_, now)) {
-    together_restored_ = together_.groups.size();
+    for (const auto& group : now.groups) finish(*by_name.at(group.name), group.id);
+    together_restored_ = 0;
     return true;
   }
   const auto due = next_steps(together_, now);
@@ -72,7 +123,8 @@ bool restore_steps::advance_together(node_status now) {
   const bool is_last = due.front().step == restore_step::bring_back;
   together_restored_ = is_last ? together_.groups.size() - due.size() : 0;
   for (const auto& [step, group, wanted] : due) {
-    const auto in_flight = begin(step, wanted, group, bringing_back(wanted, group, now));
+    const auto in_flight =
+        begin(step, *by_name.at(wanted.name), group, bringing_back(wanted, group, now));
     while (!in_flight.expired() && !is_stopped_()) {
       std::this_thread::sleep_for(std::chrono::milliseconds{2});
     }
@@ -111,16 +163,23 @@ void restore_steps::advance_kinds(const node_status& self) {
 
 bool restore_steps::advance(independent_group& group, const group_status* now,
                             const node_status& self) {
+  // Only a voter can have demoted the others, and only while it stays one.
+  if (is_abandoned_ && (now == nullptr || (now->available && !is_voter_in(now->core)))) return true;
   if (now == nullptr || !now->available) return has_left(group);
-  const auto& wanted = group.wanted;
+  auto& wanted = group.wanted;
+  drop_lost_voters(wanted, *now);
   const auto step = step_of(wanted, *now, reached_);
   if (step == restore_step::none) {
     if (step_of(wanted, *now) != restore_step::none) plan_.warned.insert(wanted.name);
-    restored_.push_back(wanted);
+    finish(wanted, group.id);
     return true;
   }
   const auto time = clock::now();
   if (std::exchange(group.step, step) != step) group.changed_at = group.repeat_at = time;
+  // Another leader would get the request, and may have removed these voters since.
+  if (is_abandoned_ && now->core.soft.role != raft::role::leader) {
+    return now->core.peers.voters.size() > 1;
+  }
   if (plan_.allows_failures && time > group.changed_at + step_patience &&
       !has_majority_among(wanted.voters, reached_) && is_untouched(wanted, now->core)) {
     plan_.failed[wanted.name] = missing_voter({wanted}, reached_);
@@ -160,23 +219,69 @@ bool restore_steps::has_left(const independent_group& group) {
   return true;
 }
 
-std::weak_ptr<const void> restore_steps::begin(restore_step step, const restored_group& wanted,
-                                               const group_status& now,
-                                               const codec::membership_request& back) {
-  if (step == restore_step::take_state) {
-    const auto saved = backup_.go_to(wanted.name);
-    const auto taken =
-        saved ? install_state(states_, now,
-                              {wanted.at, saved->term, backup_.level(), agreed_level(node_)},
-                              backup_.reader(), is_stopped_)
-              : raft::unexpected(saved.error());
-    if (taken) return *taken;
-    // Thousands of groups may fail for one cause, such as a full disk.
-    if (!is_stopped_() && std::exchange(last_failure_, taken.error()) != taken.error()) {
-      actors::log_warning("restoring a backup: {}: {}; retrying", wanted.name, taken.error());
+void restore_steps::log_failure(const std::string& group, const std::string& why) {
+  // Thousands of groups may fail for one cause, such as a full disk.
+  if (!is_stopped_() && std::exchange(last_failure_, why) != why) {
+    actors::log_warning("restoring a backup: {}: {}; retrying", group, why);
+  }
+}
+
+raft::expected<raft::log_index, std::string> restore_steps::still_empty_at(
+    const group_status& now) {
+  const auto statuses = local_statuses(node_, {now.id});
+  const auto* const later = placement::lookup(statuses, now.id);
+  const auto why = check_replica_is_empty(node_, states_, now.id, now.name);
+  if (why.code != error_code::ok) return raft::unexpected(why.message);
+  return later != nullptr ? std::max(later->core.applied, now.core.applied) : now.core.applied;
+}
+
+/// This node is the only voter, so its log is the group's. If the replica has applied all of it
+/// and has no data, there is no acknowledged write to lose. The replica itself makes sure that the
+/// log has not grown since: that also covers a group which is not closed, because it has no other
+/// voter or the cluster is being upgraded.
+std::weak_ptr<const void> restore_steps::take_state(restored_group& wanted,
+                                                    const group_status& now) {
+  wanted_state state{wanted.at, {}, 0, agreed_level(node_), plan_.origin};
+  if (!plan_.origin.empty()) {
+    if (now.core.applied.is_none()) return {};  // that index would mean "anything may be discarded"
+    const auto record = restore_record_of(states_, now.id);
+    if (record && record->is_from(plan_.origin)) {
+      wanted.at = record->at;
+      return {};
     }
+    // An app must not fail in part. It was checked as a whole, after its marks had stopped it.
+    const bool is_checked = !now.is_of_kind && codec::app_of_shard(now.name) != now.name &&
+                            codec::supports(state.cluster_level, codec::feature::restore_marks);
+    if (!is_checked) {
+      auto why = record ? check_replica_is_empty(node_, states_, now.id, now.name) : record.error();
+      if (why.code != error_code::ok) {
+        plan_.failed[wanted.name] = std::move(why.message);
+        wanted.at = {};
+        return {};
+      }
+      state.empty_at = [&, at = clock::now()]() -> raft::expected<raft::log_index, std::string> {
+        if (clock::now() > at + status_age_max) return still_empty_at(now);
+        return now.core.applied;
+      };
+    }
+  }
+  const auto saved = backup_.go_to(wanted.name);
+  if (!saved) {
+    log_failure(wanted.name, saved.error());
     return {};
   }
+  state.saved_term = saved->term;
+  state.level_min = backup_.level();
+  const auto taken = install_state(states_, now, state, backup_.reader(), is_stopped_);
+  if (taken) return *taken;
+  log_failure(wanted.name, taken.error());
+  return {};
+}
+
+std::weak_ptr<const void> restore_steps::begin(restore_step step, restored_group& wanted,
+                                               const group_status& now,
+                                               const codec::membership_request& back) {
+  if (step == restore_step::take_state) return take_state(wanted, now);
   const auto entry = node_.inside().groups->find(now.id);
   if (!entry) return {};
   const auto in_flight = std::make_shared<bool>();

@@ -36,6 +36,8 @@ class restore_steps {
 
   /// Call it about ten times a second.
   progress advance();
+  /// From now on it installs no state, and only brings back the voters that it has demoted.
+  void abandon();
 
  private:
   using clock = std::chrono::steady_clock;
@@ -56,15 +58,25 @@ class restore_steps {
   void advance_kinds(const node_status& self);
   /// Whether it is removed, or has failed because it is no longer placed on this node.
   bool has_left(const independent_group& group);
+  void drop_lost_voters(restored_group& wanted, const group_status& now) const;
+  /// Adds the group to the plan's, unless it has failed.
+  void finish(const restored_group& wanted, raft::group_id id);
   /// The result expires when the step has ended, whatever its outcome.
-  std::weak_ptr<const void> begin(restore_step step, const restored_group& wanted,
+  std::weak_ptr<const void> begin(restore_step step, restored_group& wanted,
                                   const group_status& now, const codec::membership_request& back);
+  /// If the group must keep its state, this changes `wanted.at` so that its voters come back next.
+  std::weak_ptr<const void> take_state(restored_group& wanted, const group_status& now);
+  /// Checks the group's data a last time. Returns the index that the replica had applied before.
+  raft::expected<raft::log_index, std::string> still_empty_at(const group_status& now);
+  void log_failure(const std::string& group, const std::string& why);
 
   node& node_;
   const state_copies& states_;
   indexed_backup backup_;
   restore_plan& plan_;
   const std::function<bool()> is_stopped_;
+  const bool writes_records_;  ///< see restore_record
+  bool is_abandoned_ = false;
   std::vector<raft::node_id> reached_;
 
   restore_plan together_;  ///< all groups but those of kinds
@@ -74,7 +86,7 @@ class restore_steps {
 
   std::deque<independent_group> waiting_;
   std::list<independent_group> active_;
-  std::vector<restored_group> restored_;           ///< of kinds
+  std::vector<restored_group> restored_;
   std::map<raft::group_id, std::string> stalled_;  ///< with their obstacles
   std::string last_failure_;                       ///< of making a state
 };

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "backup/restored_data.hpp"
 #include "codec/feature.hpp"
 #include "persistence/database/cluster_records.hpp"
 #include "persistence/database/snapshot_tables.hpp"
@@ -207,6 +208,13 @@ raft::expected<std::weak_ptr<const void>, std::string> install_state(
   if (static_cast<std::uint32_t>(level) < level_min) {
     return raft::unexpected("it is not at feature level " + std::to_string(level_min) + " yet");
   }
+  if (codec::supports(wanted.cluster_level, codec::feature::closed_groups)) {
+    constexpr char own = static_cast<char>(persistence::state_space::own);
+    const std::string key(persistence::restore_record_key);
+    std::erase_if(*kept, [&key](const auto& r) { return r.space == own && r.key == key; });
+    (*kept).push_back({own, key, encode_restore_record({wanted.at, wanted.origin})});
+    std::ranges::sort(*kept, sorts_before, &kept_record::view);
+  }
   const raft::snapshot_point point{wanted.at, std::max(now.core.hard.term, wanted.saved_term),
                                    now.core.peers};
   const auto path = states.scratch_directory() + "/restored-" + now.name;
@@ -236,7 +244,9 @@ raft::expected<std::weak_ptr<const void>, std::string> install_state(
       return raft::unexpected(std::string("its accounts have changed meanwhile"));
     }
   }
-  return states.replace(now.id, point, level, path);
+  const auto empty_at = wanted.empty_at ? wanted.empty_at() : raft::log_index{};
+  if (!empty_at) return raft::unexpected(empty_at.error());
+  return states.replace(now.id, point, {level, *empty_at}, path);
 }
 
 }  // namespace troupe::groups

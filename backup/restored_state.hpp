@@ -24,6 +24,9 @@ struct wanted_state {
   raft::term saved_term;
   std::uint32_t level_min = 0;  ///< of the group
   codec::group_level cluster_level = codec::group_level::first;
+  std::string origin{};  ///< see restore_plan::origin
+  /// Called once the snapshot is made, for state_premise::empty_at. Null if data may be discarded.
+  std::function<raft::expected<raft::log_index, std::string>()> empty_at{};
 };
 
 /// Reads the group's records `from` the backup, and passes the snapshot to the replica, which is

@@ -21,15 +21,16 @@
 #include "backup/resharded_backup.hpp"
 #include "backup/restore_marks.hpp"
 #include "backup/restored_apps.hpp"
+#include "backup/restored_data.hpp"
 #include "backup/restored_kinds.hpp"
 #include "backup/restored_state.hpp"
 #include "cluster/directory/level_check.hpp"
 #include "codec/feature.hpp"
 #include "codec/group_name.hpp"
+#include "groups/index_margin.hpp"
 #include "node/node_internals.hpp"
 #include "persistence/durable_file.hpp"
 #include "persistence/sealed_record.hpp"
-#include "persistence/wording.hpp"
 
 namespace troupe::groups {
 
@@ -66,6 +67,22 @@ raft::expected<restore_plan, std::string> read_plan(const std::string& path) {
   const auto text = persistence::read_file(path);
   const auto body = text ? persistence::unseal(plan_key, *text) : std::nullopt;
   return body ? decode_plan(*body) : raft::unexpected<std::string>("is corrupt");
+}
+
+status write_plan(const std::string& path, const restore_plan& plan) {
+  return persistence::replace_file(path, persistence::seal(plan_key, encode_plan(plan)));
+}
+
+/// Empty unless a group has failed that the client cannot report by itself.
+std::string failure_of(const restore_plan& plan) {
+  for (const auto& [name, cause] : plan.failed) {
+    if (plan.allows_failures && plan.kinds.contains(std::string(codec::app_of_shard(name)))) {
+      continue;
+    }
+    return std::to_string(plan.failed.size()) + " group(s) failed, such as " + name + ": " +
+           std::string(cause).append(plan.groups.empty() ? "" : ". The others are restored");
+  }
+  return {};
 }
 
 error not_stored(const status& why) {
@@ -178,27 +195,33 @@ node_status restorer::status_now() {
 
 // ---- receiving the backup ----------------------------------------------------------------------
 
-error restorer::objection_to(const std::vector<std::string>& groups, bool replace) {
-  if (replace) return {};
-  for (const auto& group : groups) {
-    const auto id = stored_group_id(*node_, group);
-    if (!id) continue;  // it has just been removed
-    const auto has_data = has_own_data(*states_, *id);
-    if (!has_data) return has_data.error();
-    if (*has_data) {
-      const auto entry = node_->inside().groups->find(*id);
-      const auto elsewhere = entry && entry->is_of_kind()
-                                 ? "restore it under an unused name with " +
-                                       persistence::worded("--as", "restore_options::as")
-                                 : "restore into a new cluster";
-      return {error_code::refused,
-              ("group " + group + " has data already: ").append(elsewhere) + ", or use " +
-                  persistence::worded("--replace", "restore_options::replace") +
-                  " to discard the groups' data",
-              {}};
-    }
+std::map<std::string, std::string> restorer::stranded_among(const std::vector<std::string>& groups,
+                                                            bool of_kinds) {
+  std::vector<raft::group_id> ids;
+  for (const auto& name : groups) {
+    const auto entry = node_->inside().groups->find(name);
+    if (entry && entry->is_of_kind() == of_kinds) ids.push_back(entry->id());
   }
-  return {};
+  const auto reached = reached_nodes(*node_);
+  std::map<std::string, std::string> stranded;
+  for (const auto& [id, now] : local_statuses(*node_, ids)) {
+    auto why = stranded_group(now.name, now.core.peers, reached);
+    if (!why.empty()) stranded.emplace(now.name, std::move(why));
+  }
+  return stranded;
+}
+
+error restorer::objection_to(const std::vector<std::string>& groups, const std::string& origin) {
+  if (const auto stranded = stranded_among(groups, false); !stranded.empty()) {
+    return {error_code::refused, stranded.begin()->second, {}};
+  }
+  return origin.empty() ? error{} : check_groups_are_empty(*node_, *states_, groups, origin);
+}
+
+error restorer::objection_to_data(const std::vector<std::string>& groups,
+                                  const std::string& origin) {
+  return mode() == placement::placement_mode::disabled ? objection_to(groups, origin)
+                                                       : placed_->objection_to_data(groups, origin);
 }
 
 placement::placement_mode restorer::mode() const {
@@ -275,8 +298,8 @@ raft::expected<placed_groups, error> restorer::admit(
   std::set<std::string_view> absent;
   for (const auto& group : created) absent.insert(group.name);
   std::erase_if(existing, [&](const auto& name) { return absent.contains(name); });
-  auto why = is_placed ? placed_->objection_to(existing, wanted.replace, independent, failed)
-                       : objection_to(existing, wanted.replace);
+  auto why = is_placed ? placed_->objection_to(existing, wanted.origin, independent, failed)
+                       : objection_to(existing, wanted.replace ? "" : wanted.origin);
   if (why.code != error_code::ok) return raft::unexpected(std::move(why));
   return placed;
 }
@@ -303,12 +326,16 @@ raft::expected<restore_progress, error> restorer::begin(wanted_restore wanted) {
     }
     return raft::unexpected(busy);
   }
+  // First, because the directory may have lost its voter too.
+  if (auto why = objection_to(wanted.groups, {}); why.code != error_code::ok) {
+    return raft::unexpected(std::move(why));
+  }
+  if (!wanted.replace) wanted.origin = "backup " + wanted.backup;
   const auto last = last_plan();
   const bool repeats_failed =
       !wanted.replace && last && last->backup == wanted.backup && !last->failed.empty();
   if (repeats_failed) {
     std::erase_if(wanted.groups, [&](const auto& name) { return !last->failed.contains(name); });
-    wanted.replace = last->replaces;
   }
   // A node of an earlier release would wait for all voters of its share, with placement paused.
   if (mode() != placement::placement_mode::disabled &&
@@ -348,7 +375,7 @@ raft::expected<restore_progress, error> restorer::begin(wanted_restore wanted) {
   wanted_.groups = std::move(placed->groups);
   first_plan_ = {wanted_.backup, {}};
   first_plan_.allows_failures = wanted_.allows_failures;
-  first_plan_.replaces = wanted_.replace;
+  first_plan_.origin = wanted_.origin;
   first_plan_.hold = wanted_.hold;
   first_plan_.failed = std::move(failed);
   absent_.clear();
@@ -457,6 +484,13 @@ raft::expected<std::vector<codec::backup_group>, std::string> restorer::prepare_
     groups.push_back({*target, (*saved)->index, (*saved)->term});
   }
   if (placed_) {  // otherwise this is a share, whose groups exist
+    // Clients may have written during the upload. A kind's group then fails alone, later.
+    auto existing = wanted_.groups;
+    std::erase_if(existing, [&](const auto& name) {
+      return absent_.contains(name) || codec::is_of_kind(head->apps, name);
+    });
+    const auto found = plan.origin.empty() ? error{} : objection_to_data(existing, plan.origin);
+    if (found.code != error_code::ok) return raft::unexpected(found.message);
     if (auto why = create_missing(*head, of_kinds, plan); !why.empty()) {
       return raft::unexpected(why);
     }
@@ -481,6 +515,8 @@ std::string restorer::create_missing(const codec::backup_head& head,
   if (auto why = check_not_resharded(*node_, wanted_.groups); !why.empty()) return why;
   auto why =
       register_apps(*node_, worker_apps_in(head.apps, wanted_.groups), [this] { return pause(); });
+  if (why.code != error_code::ok) return std::move(why.message);
+  why = restore_layouts(*node_, wanted_.apps, wanted_.groups);
   if (why.code != error_code::ok) return std::move(why.message);
   auto failed = create_groups(*node_, head.apps, of_kinds, absent_, [this](std::size_t created) {
     {
@@ -531,13 +567,15 @@ std::string restorer::plan_here(const std::vector<codec::backup_group>& groups,
     if (now == nullptr || !now->core.peers.is_voter(self)) {
       auto why = "group " + name + " is being loaded, its members are changing, or node " +
                  to_string(self) + " is not a voter of it, as during a restore on another node";
+      const auto stranded = now != nullptr ? stranded_group(name, now->core.peers, reached) : "";
+      if (!stranded.empty()) why = stranded;
       // Without placement, a node that does not vote must not restore beside one that does.
       const bool is_share = cluster->mode != placement::placement_mode::disabled;
       if (!is_independent || (now != nullptr && !is_share)) return why;
       plan.failed[name] = std::move(why);
       continue;
     }
-    const restored_group wanted{name, restored_index(std::max(index, now->core.last), now_ms),
+    const restored_group wanted{name, index_beyond(std::max(index, now->core.last), now_ms),
                                 now->core.peers.voters};
     if (is_independent && !has_majority_among(wanted.voters, reached)) {
       plan.failed[name] = missing_voter({wanted}, reached);
@@ -610,8 +648,7 @@ std::string restorer::accept() {
     return plan.error();
   }
   (*plan).new_shards = *std::move(resharded);
-  auto done = persistence::replace_file(incoming() + "/plan",
-                                        persistence::seal(plan_key, encode_plan(*plan)));
+  auto done = write_plan(incoming() + "/plan", *plan);
   // After this rename the restore always runs to completion.
   if (done.ok()) {
     done = persistence::rename_directory(incoming(), accepted());
@@ -654,8 +691,9 @@ bool restorer::load_plan() {
 }
 
 milliseconds restorer::advance(restore_plan& plan) {
+  if (phase_ == phase::giving_way) return reopen_groups(plan);
   if (phase_ != phase::unmarking && !keeps_hold(plan)) return between_changes;
-  if (phase_ == phase::marking && mark_shards(plan, false)) phase_ = phase::restoring;
+  if (phase_ == phase::marking && stop_apps(plan)) phase_ = phase::restoring;
   if (phase_ == phase::restoring) {
     return !plan.attempt.empty() && placed_ ? carry_out_placed(plan) : carry_out_here(plan);
   }
@@ -663,12 +701,45 @@ milliseconds restorer::advance(restore_plan& plan) {
   return between_changes;
 }
 
-milliseconds restorer::carry_out_here(restore_plan& plan) {
+bool restorer::stop_apps(restore_plan& plan) {
+  if (plan.number == 0 || !marks_) return true;
+  if (plan.is_marked) return is_latest(plan);
+  if (!mark_shards(plan, false)) return false;
+  auto marked = plan;
+  marked.is_marked = true;
+  std::map<std::string, std::vector<std::string>> apps;
+  for (const auto& shard : plan.origin.empty() ? std::vector<std::string>{} : shards_in(plan)) {
+    apps[std::string(codec::app_of_shard(shard))].push_back(shard);
+  }
+  for (const auto& [app, shards] : apps) {
+    const auto why = objection_to_data(shards, plan.origin);
+    if (why.code == error_code::ok) continue;
+    if (why.code != error_code::refused) {
+      wait_for(why.message);
+      return false;
+    }
+    marked.kept.insert(shards.begin(), shards.end());
+    for (const auto& shard : shards) marked.failed[shard] = why.message;
+  }
+  std::erase_if(marked.groups, [&](const auto& group) { return marked.kept.contains(group.name); });
+  if (const auto stored = write_plan(accepted() + "/plan", marked); !stored.ok()) {
+    wait_for(stored.message());
+    return false;
+  }
+  plan = std::move(marked);
+  return true;
+}
+
+restore_steps& restorer::steps(restore_plan& plan) {
   if (!steps_) {
     steps_.emplace(*node_, *states_, file_in(accepted()), plan,
                    [this] { return loop_.is_stopped(); });
   }
-  auto now = steps_->advance();
+  return *steps_;
+}
+
+milliseconds restorer::carry_out_here(restore_plan& plan) {
+  auto now = steps(plan).advance();
   show_restored(now.restored);
   wait_for(std::move(now.obstacle));
   if (!now.is_done) return poll_interval;
@@ -677,18 +748,7 @@ milliseconds restorer::carry_out_here(restore_plan& plan) {
 }
 
 milliseconds restorer::carry_out_placed(restore_plan& plan) {
-  if (plan.number != 0 && marks_) {
-    // This node may have been paused for so long that another restore has finished meanwhile.
-    const auto highest = marks_->highest(shards_in(plan));
-    if (!highest) {
-      wait_for(highest.error().message);
-      return between_changes;
-    }
-    if (*highest > plan.number) {
-      give_way(plan, taken_over);
-      return {};
-    }
-  }
+  if (!is_latest(plan)) return between_changes;
   auto now = placed_->advance(plan, file_in(accepted()));
   if (now) show_restored(now->restored);
   wait_for(now ? now->obstacle : now.error().message);
@@ -707,19 +767,29 @@ void restorer::wait_for(std::string obstacle) {
   report(restore_state::restoring, std::move(obstacle));
 }
 
-bool restorer::mark_shards(const restore_plan& plan, bool is_finished) {
+/// This node may have been down or paused for so long that another restore has begun meanwhile.
+bool restorer::is_latest(const restore_plan& plan) {
   if (plan.number == 0 || !marks_) return true;
-  const auto shards = shards_in(plan);
-  const auto highest = marks_->highest(shards);
-  if (highest && *highest > plan.number) {
-    give_way(plan, taken_over);
-    return false;
-  }
-  const auto why = highest ? marks_->mark(shards, plan.number, is_finished) : highest.error();
-  if (why.code == error_code::ok) return true;
+  const auto highest = marks_->highest(shards_in(plan));
+  if (!highest) wait_for_shards(plan, highest.error());
+  if (highest && *highest > plan.number) give_way(plan, taken_over);
+  return highest && *highest <= plan.number;
+}
+
+void restorer::wait_for_shards(const restore_plan& plan, const error& why) {
+  const auto stranded = objection_to_data(shards_in(plan), {});
+  if (stranded.code == error_code::refused) return wait_for(stranded.message);
   const auto down = missing_voter(plan.groups, reached_nodes(*node_));
   wait_for(down.empty() ? why.message : down);
-  return false;
+}
+
+bool restorer::mark_shards(const restore_plan& plan, bool is_finished) {
+  if (plan.number == 0 || !marks_) return true;
+  if (!is_latest(plan)) return false;
+  const auto why = marks_->mark(is_finished ? shards_to_unmark(plan) : shards_in(plan), plan.number,
+                                is_finished);
+  if (why.code != error_code::ok) wait_for_shards(plan, why);
+  return why.code == error_code::ok;
 }
 
 /// A node that was down or paused must not overwrite what has been written since.
@@ -746,8 +816,21 @@ bool restorer::keeps_hold(const restore_plan& plan) {
 void restorer::give_way(const restore_plan& plan, const std::string& why) {
   actors::log_warning("restoring a backup: {}{}", why,
                       plan.resumes_placement ? "; afterwards run: troupectl placement resume" : "");
+  phase_ = phase::giving_way;
+  gives_way_for_ = why;
+}
+
+milliseconds restorer::reopen_groups(restore_plan& plan) {
+  if (plan.attempt.empty()) {  // otherwise the shares have the groups
+    steps(plan).abandon();
+    if (auto now = steps(plan).advance(); !now.is_done) {
+      wait_for(std::move(now.obstacle));
+      return poll_interval;
+    }
+  }
   discard_accepted();
-  report(restore_state::failed, why);
+  report(restore_state::failed, gives_way_for_);
+  return {};
 }
 
 void restorer::discard_accepted() {
@@ -766,8 +849,15 @@ void restorer::show_restored(std::size_t count) {
 void restorer::finish(restore_plan& plan) {
   plan.groups.insert(plan.groups.end(), plan.earlier.begin(), plan.earlier.end());
   plan.earlier.clear();
-  auto noted = persistence::replace_file(directory_ + "/last-plan",
-                                         persistence::seal(plan_key, encode_plan(plan)));
+  // A share reports all its failures to the coordinator.
+  if (auto why = placed_ ? failure_of(plan) : ""; !why.empty()) {
+    actors::log_warning("restoring a backup: {}", why);
+    std::error_code ignored;
+    std::filesystem::remove(directory_ + "/last", ignored);  // a repetition has something to do
+    discard_accepted();
+    return report(restore_state::failed, std::move(why));
+  }
+  auto noted = write_plan(directory_ + "/last-plan", plan);
   if (noted.ok()) {
     noted =
         persistence::replace_file(directory_ + "/last", persistence::seal(last_key, plan.backup));

@@ -36,7 +36,7 @@ enum class restore_state : std::uint8_t {
   checking,   ///< it is uploaded and being verified
   restoring,  ///< it is verified; the restore will run to completion
   done,
-  failed  ///< before anything was changed, or because a later restore has taken over
+  failed  ///< before anything was changed, for some of its groups, or for a later restore
 };
 std::string_view name_of(restore_state s);
 
@@ -68,6 +68,7 @@ struct wanted_restore {
   bool allows_failures = false;
   std::map<std::string, raft::group_id> ids{};  ///< only of a share: see restore_plan::ids
   std::uint64_t hold = 0;                       ///< likewise
+  std::string origin{};                         ///< likewise
 };
 
 class restorer {
@@ -95,14 +96,20 @@ class restorer {
   /// The plan of the last restore that this node completed. Each of its groups had the backup's
   /// hash at the index `at`. Reads the disk.
   [[nodiscard]] std::optional<restore_plan> last_plan() const;
-  /// Error refused: this node's replica of one of the groups has data, and not `replace`.
-  [[nodiscard]] error objection_to(const std::vector<std::string>& groups, bool replace);
+  /// About this node's replicas of the groups. Error refused: the only voter of one that is not of
+  /// a kind is down. Unless `origin` is empty (see restore_plan), also the errors of
+  /// check_groups_are_empty().
+  [[nodiscard]] error objection_to(const std::vector<std::string>& groups,
+                                   const std::string& origin);
+  /// The results of stranded_group() that are not empty, for the groups of kinds or the others.
+  [[nodiscard]] std::map<std::string, std::string> stranded_among(
+      const std::vector<std::string>& groups, bool of_kinds);
   /// Stops using the node; an unfinished restore resumes at its next start.
   void stop();
 
  private:
   /// Of an accepted backup. Each phase is repeated until it is complete.
-  enum class phase : std::uint8_t { marking, restoring, unmarking };
+  enum class phase : std::uint8_t { marking, restoring, unmarking, giving_way };
 
   [[nodiscard]] std::string incoming() const { return directory_ + "/incoming"; }
   [[nodiscard]] std::string accepted() const { return directory_ + "/accepted"; }
@@ -113,6 +120,9 @@ class restorer {
   [[nodiscard]] raft::expected<placed_groups, error> admit(
       const wanted_restore& wanted, const std::vector<restored_group>& created,
       const std::vector<codec::backup_app>& resharded, std::map<std::string, std::string>& failed);
+  /// Like objection_to(), wherever the groups are placed.
+  [[nodiscard]] error objection_to_data(const std::vector<std::string>& groups,
+                                        const std::string& origin);
   [[nodiscard]] persistence::status make_ready();
   void wake();
   actors::loop_actor::time_point step();
@@ -146,15 +156,23 @@ class restorer {
   std::chrono::milliseconds advance(restore_plan& plan);
   std::chrono::milliseconds carry_out_here(restore_plan& plan);
   std::chrono::milliseconds carry_out_placed(restore_plan& plan);
+  /// Gives way if a shard has a later mark. False also while that is unknown.
+  [[nodiscard]] bool is_latest(const restore_plan& plan);
+  void wait_for_shards(const restore_plan& plan, const error& why);
   /// False unless all shards have the mark.
   [[nodiscard]] bool mark_shards(const restore_plan& plan, bool is_finished);
+  /// Marks the shards, takes the apps that must keep their data out of the plan, and stores it.
+  [[nodiscard]] bool stop_apps(restore_plan& plan);
+  restore_steps& steps(restore_plan& plan);
   /// Shows and logs why the restore does not advance; empty if it does.
   void wait_for(std::string obstacle);
   void show_restored(std::size_t count);
   void finish(restore_plan& plan);
   /// Gives way if the plan's hold is over. False also while that is unknown.
   [[nodiscard]] bool keeps_hold(const restore_plan& plan);
+  /// The restore fails once the voters that this node has demoted are back.
   void give_way(const restore_plan& plan, const std::string& why);
+  std::chrono::milliseconds reopen_groups(restore_plan& plan);
   void discard_accepted();
   [[nodiscard]] node_status status_now();
   /// Sleeps for one poll. False if the node is stopping.
@@ -180,6 +198,7 @@ class restorer {
   std::optional<restore_plan> plan_;
   std::optional<restore_steps> steps_;  ///< refers to `plan_`
   phase phase_ = phase::marking;
+  std::string gives_way_for_;
   actors::loop_actor loop_{"restorer", actors::loop_actor::runs::detached};
 };
 

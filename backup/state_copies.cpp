@@ -2,7 +2,6 @@
 
 #include "cluster/directory/cluster_directory.hpp"
 #include "codec/unnamed_group.hpp"
-#include "groups/member/prepared_state.hpp"
 #include "node/node_internals.hpp"
 #include "persistence/durable_file.hpp"
 
@@ -17,7 +16,7 @@ raft::expected<persistence::pinned_state, error> state_copies::pin(raft::group_i
 
 std::weak_ptr<const void> state_copies::replace(raft::group_id group,
                                                 const raft::snapshot_point& point,
-                                                codec::group_level level,
+                                                groups::state_premise premise,
                                                 const std::string& directory) const {
   const auto& parts = node_->inside();
   const auto entry = parts.groups->find(group);
@@ -25,7 +24,7 @@ std::weak_ptr<const void> state_copies::replace(raft::group_id group,
   if (!member) return {};
   const auto name = std::make_shared<const std::string>(directory);
   actors::send(*member, actors::peer_messages{{groups::prepared_state(
-                            parts.facts->self, level, {point, raft::bytes(name, *name)})}});
+                            parts.facts->self, premise, {point, raft::bytes(name, *name)})}});
   return name;
 }
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "codec/group_level.hpp"
+#include "groups/member/prepared_state.hpp"
 #include "persistence/state_store.hpp"
 #include "raft/expected.hpp"
 #include "troupe/error.hpp"
@@ -23,12 +23,12 @@ class state_copies {
   /// Without `records` if the group has applied nothing here. Error: storage_failed.
   [[nodiscard]] raft::expected<persistence::pinned_state, error> pin(raft::group_id group) const;
   /// Has the replica replace its state with the snapshot in `directory`, consuming its files, if
-  /// this node is the only voter, has the snapshot's configuration and level, and has nothing
-  /// beyond it: see groups/member/prepared_state.hpp. The result expires when that has ended; a
+  /// this node is the only voter, has the snapshot's configuration, and the `premise` still
+  /// holds: see groups/member/prepared_state.hpp. The result expires when that has ended; a
   /// replica that has then applied the snapshot's index has the state.
   [[nodiscard]] std::weak_ptr<const void> replace(raft::group_id group,
                                                   const raft::snapshot_point& point,
-                                                  codec::group_level level,
+                                                  groups::state_premise premise,
                                                   const std::string& directory) const;
   /// See request_gate::is_unused(). False for a group without a gate.
   [[nodiscard]] bool is_unused(raft::group_id group) const;

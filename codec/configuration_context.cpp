@@ -9,15 +9,20 @@ namespace troupe::codec {
 namespace {
 
 constexpr std::uint32_t context_fields = 3;
+constexpr std::uint32_t closed_context_fields = 4;
 
 configuration_context take_context(cursor& c) {
   configuration_context context;
-  c.array("context", context_fields, context_fields);
+  const bool is_closed = c.array("context", context_fields, closed_context_fields) > context_fields;
   context.generation_term = raft::term{c.number("context.generation_term")};
   context.generation_index = raft::log_index{c.number("context.generation_index")};
   auto book = decode_book(c.binary("context.book"));
+  const std::uint64_t closed_below = is_closed ? c.number("context.closed_below") : 0;
   if (!c.ok()) return context;
-  if (context.generation_index.is_none()) {
+  context.closed_below = static_cast<std::uint32_t>(closed_below);
+  if (is_closed && (closed_below == 0 || closed_below > UINT32_MAX)) {
+    c.refuse("context.closed_below", "must be a number of voters");
+  } else if (!is_closed && context.generation_index.is_none()) {
     c.refuse("context.generation_index", "must not be 0");
   } else if (!book) {
     c.refuse("context.book", book.error().what);
@@ -31,20 +36,22 @@ configuration_context take_context(cursor& c) {
 
 std::string encode_context(const configuration_context& context) {
   auto book = encode_book(context.book);
-  if (context.generation_index.is_none()) return book;
+  const bool is_closed = context.closed_below != 0;
+  if (!is_closed && context.generation_index.is_none()) return book;
   std::string out;
   string_sink sink{out};
   string_packer p(sink);
-  p.pack_array(context_fields);
+  p.pack_array(is_closed ? closed_context_fields : context_fields);
   pack(p, context.generation_term);
   pack(p, context.generation_index);
   pack_binary(p, book);
+  if (is_closed) p.pack(context.closed_below);
   return out;
 }
 
 raft::expected<configuration_context, decode_error> decode_context(std::string_view record) {
   if (auto book = decode_book(record)) return configuration_context{*std::move(book)};
-  return decode_whole(record, "context", 1 + context_fields, take_context);
+  return decode_whole(record, "context", 1 + closed_context_fields, take_context);
 }
 
 }  // namespace troupe::codec

@@ -3,6 +3,7 @@
 // rules.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -19,6 +20,9 @@ struct configuration_context {
   /// until placement is enabled, and the encoding is then that of the book alone.
   raft::term generation_term{};
   raft::log_index generation_index{};
+  /// The group takes no commands while it has fewer voters; see groups/member/closure.hpp. 0 below
+  /// feature::closed_groups.
+  std::uint32_t closed_below = 0;
   friend bool operator==(const configuration_context&, const configuration_context&) = default;
 };
 

@@ -84,6 +84,7 @@ void connect_gate(const group_spec& spec, actors::fsm_caller_options& caller) {
 std::vector<propose_request> pass_gate(const replica_parts& replica,
                                        std::vector<propose_request>& batch,
                                        std::vector<raft::bytes>& commands) {
+  if (replica.leads() && replica.is_closed()) return std::exchange(batch, {});
   auto* const gate = replica.spec.gate.get();
   if (gate == nullptr || !replica.leads()) return {};
   const bool in_session = batch.front().in_session;

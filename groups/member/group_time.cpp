@@ -48,7 +48,7 @@ void group_time::applied(const actors::applied& batch) {
 void group_time::update() {
   if (replica_.data->time_use() != timing::timed) return;
   join_clock();
-  if (due_ms_ == 0 || !replica_.leads()) return;
+  if (due_ms_ == 0 || !replica_.leads() || replica_.is_closed()) return;
   const auto time_ms = now_ms();
   if (time_ms < due_ms_) return wake_at(due_ms_);
   const bool is_disk_short = replica_.node.room->is_short();

@@ -166,7 +166,7 @@ void membership_changes::carry_out(change_request&& r) {
     auto book = book_after(r.wanted, target->members(), *replica_.facts().nodes,
                            system_now<std::chrono::microseconds>());
     if (!book) return r.done->fail(error_code::invalid_argument, book.error());
-    wanted.context = context_of(*std::move(book), stage.to_vote);
+    wanted.context = context_of(*std::move(book), stage.to_vote, closed_below(*target, r.wanted));
   }
   if (!gate_.admit(core, wanted, r, preparation())) return;
 
@@ -237,7 +237,8 @@ void membership_changes::promote_learner(clock::time_point now) {
   const auto at = core.propose_configuration(
       {.transition = raft::joint_transition::automatic,
        .changes = {{raft::change_kind::add_voter, ready}},
-       .context = context_of(facts.nodes->book_of(core.peers().members()), others)});
+       .context = context_of(facts.nodes->book_of(core.peers().members()), others,
+                             closed_below(core.peers()))});
   if (!at) return;
   actors::log_as(replica_.spec.routine(),
                  "group {}: node {} has caught up; promoting it to voter at index {}",
@@ -273,7 +274,8 @@ void membership_changes::follow_plan(clock::time_point now) {
   if (!step.change) return;
   const auto target = raft::next_configuration(core.peers(), *step.change);
   if (!target) return;
-  step.change->context = context_of(facts.nodes->book_of(target->members()), {}, step.generation);
+  step.change->context = context_of(facts.nodes->book_of(target->members()), {},
+                                    closed_below(*target), step.generation);
   const auto at = core.propose_configuration(*step.change);
   if (const auto text = describe_change(*step.change); at && !text.empty()) {
     actors::log_as(replica_.spec.routine(), "group {}: {} at index {}", group, text,
@@ -283,8 +285,19 @@ void membership_changes::follow_plan(clock::time_point now) {
 
 // ---- what configuration entries carry ----------------------------------------------------------
 
+std::uint32_t membership_changes::closed_below(const raft::configuration& target,
+                                               const codec::membership_request& asked) const {
+  const auto& peers = replica_.core->peers();
+  // A new group has no level for a moment.
+  const auto level = std::max(agreement_.level(), replica_.facts().nodes->agreed());
+  const bool closes =
+      supports(level, codec::feature::closed_groups) && closes_group(asked, peers, target);
+  return replica_.closure.after(peers, target.members().size(), closes);
+}
+
 raft::bytes membership_changes::context_of(codec::address_book book,
                                            const std::vector<raft::node_id>& to_vote,
+                                           std::uint32_t closed_below,
                                            codec::generation generation) const {
   const auto& facts = replica_.facts();
   mark_to_vote(book, to_vote);
@@ -295,18 +308,20 @@ raft::bytes membership_changes::context_of(codec::address_book book,
   }
   // A snapshot keeps only the newest context, so no entry may carry an older generation.
   generation = std::max(generation, generation_);
-  return raft::bytes(codec::encode_context({std::move(book), generation.term, generation.index}));
+  return raft::bytes(
+      codec::encode_context({std::move(book), generation.term, generation.index, closed_below}));
 }
 
 raft::bytes membership_changes::context_of_survivors(const raft::configuration& peers) {
   std::erase_if(to_vote_, [&](raft::node_id id) { return !peers.is_learner(id); });
-  return context_of(replica_.facts().nodes->book_of(peers.members()), to_vote_);
+  return context_of(replica_.facts().nodes->book_of(peers.members()), to_vote_, 0);
 }
 
 void membership_changes::loaded(const persistence::group_state& data) {
   const auto stored = data.own_view()->get(actors::address_book_key);
   const raft::bytes context(stored.value_or(std::string{}));
   read_generation(context);
+  replica_.closure.loaded();
   applied({data.point().peers, context});
   look_soon();
 }
@@ -315,7 +330,8 @@ void membership_changes::loaded(const persistence::group_state& data) {
 /// reachable from then on.
 void membership_changes::appended(const raft::entries& entries) {
   for (const auto& e : entries) {
-    if (e->type == raft::entry_type::configuration) read_addresses(e->data);
+    if (e->type != raft::entry_type::configuration) continue;
+    if (const auto below = read_addresses(e->data)) replica_.closure.appended(*below);
   }
 }
 
@@ -326,16 +342,16 @@ void membership_changes::committed(const raft::entries& entries) {
 }
 
 void membership_changes::applied(const actors::reconfigured& entry) {
-  read_addresses(entry.book);
+  if (const auto below = read_addresses(entry.book)) replica_.closure.applied(*below);
   std::erase_if(to_vote_, [&](raft::node_id id) { return !entry.peers.is_learner(id); });
   replica_.facts().nodes->follow(replica_.spec.id, entry.peers);
   agreement_.report();
   if (replica_.spec.gate) replica_.spec.gate->configured(entry.peers);
 }
 
-void membership_changes::read_addresses(const raft::bytes& context) {
+std::optional<std::uint32_t> membership_changes::read_addresses(const raft::bytes& context) {
   auto carried = codec::decode_context(context.view());
-  if (!carried) return;  // the entry that ends a joint configuration has no context
+  if (!carried) return std::nullopt;  // as in the entry that ends a joint configuration
   auto& book = carried->book;
   const auto& facts = replica_.facts();
   // This node may have moved since it was added, so it keeps its own address.
@@ -345,6 +361,7 @@ void membership_changes::read_addresses(const raft::bytes& context) {
   }
   facts.nodes->learn_of(as_read_by(book, facts.self, facts.birth), replica_.spec.id);
   to_vote_ = marked_to_vote(book);
+  return carried->closed_below;
 }
 
 void membership_changes::read_generation(const raft::bytes& context) {

@@ -76,8 +76,13 @@ class membership_changes {
   void pause_plan_until(clock::time_point time);
   [[nodiscard]] raft::bytes context_of(codec::address_book book,
                                        const std::vector<raft::node_id>& to_vote,
+                                       std::uint32_t closed_below,
                                        codec::generation generation = {}) const;
-  void read_addresses(const raft::bytes& context);
+  /// For the next entry, which has this `target`. `asked` is empty for the leader's own steps.
+  [[nodiscard]] std::uint32_t closed_below(const raft::configuration& target,
+                                           const codec::membership_request& asked = {}) const;
+  /// Returns the context's `closed_below`; none if the entry has no context.
+  std::optional<std::uint32_t> read_addresses(const raft::bytes& context);
   void read_generation(const raft::bytes& context);
 
   replica_parts& replica_;

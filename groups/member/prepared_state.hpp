@@ -14,11 +14,28 @@
 
 namespace troupe::groups {
 
-/// The files are needed as long as `snapshot.source` is held. The term field carries the state's
-/// feature level: this message never leaves the node.
-inline raft::message prepared_state(raft::node_id self, codec::group_level level,
+/// What a prepared state presumes of the replica. It travels in the term field, because this
+/// message never leaves the node.
+struct state_premise {
+  codec::group_level level = codec::group_level::first;
+  /// The log ended here when the group was found to be empty. None if its data may be discarded.
+  raft::log_index empty_at{};
+
+  static constexpr std::uint64_t levels = 256;
+
+  [[nodiscard]] raft::term packed() const {
+    return raft::term{(empty_at.value() * levels) + static_cast<std::uint64_t>(level)};
+  }
+  static state_premise in(raft::term packed) {
+    return {static_cast<codec::group_level>(packed.value() % levels),
+            raft::log_index{packed.value() / levels}};
+  }
+};
+
+/// The files are needed as long as `snapshot.source` is held.
+inline raft::message prepared_state(raft::node_id self, state_premise premise,
                                     raft::install_snapshot snapshot) {
-  return {self, self, raft::term{static_cast<std::uint64_t>(level)}, std::move(snapshot)};
+  return {self, self, premise.packed(), std::move(snapshot)};
 }
 
 /// Null if the message comes from another replica.
@@ -33,10 +50,11 @@ inline bool may_take(const raft::message& m, const raft::core_status& now,
   const bool is_alone = now.soft.role == raft::role::leader &&
                         now.peers.voters == std::vector{now.self} && !now.peers.is_joint() &&
                         now.peers_committed && now.peers_applied;
-  const bool is_as_prepared = now.peers == point.peers &&
-                              m.term.value() == static_cast<std::uint64_t>(level) &&
+  const auto premise = state_premise::in(m.term);
+  const bool is_still_empty = premise.empty_at.is_none() || now.last <= premise.empty_at;
+  const bool is_as_prepared = now.peers == point.peers && premise.level == level &&
                               now.hard.term <= point.term && now.last < point.index;
-  return is_alone && is_as_prepared;
+  return is_alone && is_as_prepared && is_still_empty;
 }
 
 }  // namespace troupe::groups

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "actors/applying/monitored_state.hpp"
+#include "groups/member/closure.hpp"
 #include "groups/messages.hpp"
 #include "groups/tables/services.hpp"
 #include "raft/core.hpp"
@@ -37,9 +38,11 @@ struct replica_parts {
   std::shared_ptr<const actors::monitored_state> data{};
   actors::fsm_caller_actor fsm_caller{};
   raft::log_index applied{};  ///< the last entry that the processor's state contains
+  groups::closure closure{};  ///< kept up to date by membership_changes
 
   [[nodiscard]] const node_facts& facts() const { return *node.facts; }
   [[nodiscard]] bool leads() const { return core->soft().role == raft::role::leader; }
+  [[nodiscard]] bool is_closed() const { return closure.is_closed(*core); }
 
   /// Links a child actor to the group actor, so that each exits with the other.
   template <class Handle>

@@ -49,7 +49,7 @@ bool tells_of_cluster(raft::group_id group, const codec::backup_record& r) {
   if (r.space == static_cast<char>(state_space::own)) {
     // The other one is the address book: actors/fsm_caller.hpp.
     return r.key == agreement_key || r.key == foundings_key || r.key == "book" ||
-           refers_to_log(r.key);
+           r.key == restore_record_key || refers_to_log(r.key);
   }
   auto& declared = cluster_keys();
   const std::lock_guard lock(declared.guard);

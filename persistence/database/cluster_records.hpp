@@ -7,11 +7,15 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "codec/backup_format.hpp"
 #include "raft/types.hpp"
 
 namespace troupe::persistence {
+
+/// Among a group's own records, from feature::closed_groups on; see backup/restored_data.hpp.
+inline constexpr std::string_view restore_record_key = "restored";
 
 /// Marks the processor's keys that start with `prefix` as cluster records, for every node in this
 /// process. Call it before the group is added. Thread-safe and idempotent.

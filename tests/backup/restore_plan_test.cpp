@@ -3,6 +3,12 @@
 
 #include <catch2/catch.hpp>
 
+#include "backup/restored_data.hpp"
+#include "codec/feature.hpp"
+#include "groups/index_margin.hpp"
+#include "groups/member/closure.hpp"
+#include "groups/member/prepared_state.hpp"
+
 namespace restore_plan_test {
 
 using namespace troupe;
@@ -49,10 +55,10 @@ std::vector<std::string> due(const groups::restore_plan& plan, const node_status
 
 TEST_CASE("restore plan: the index passes the log, and any that an earlier restore has reached") {
   constexpr std::uint64_t now_ms = 1'700'000'000'000;
-  const auto first = groups::restored_index(at, now_ms);
-  CHECK(groups::restored_index(at, now_ms + 1000) >= first + 1'000'000);
-  CHECK(groups::restored_index(first, 0) >= first + 1'000'000);
-  CHECK(groups::restored_index(at, UINT64_MAX).value() < std::uint64_t{1} << 53U);
+  const auto first = groups::index_beyond(at, now_ms);
+  CHECK(groups::index_beyond(at, now_ms + 1000) >= first + 1'000'000);
+  CHECK(groups::index_beyond(first, 0) >= first + 1'000'000);
+  CHECK(groups::index_beyond(at, UINT64_MAX).value() < std::uint64_t{1} << 53U);
 }
 
 TEST_CASE("restore plan: it keeps its number, and names its shards and a voter that is down") {
@@ -189,13 +195,79 @@ TEST_CASE("restore plan: only former voters are promoted again") {
   const groups::restore_plan plan{"b", {wanted("a")}};
   auto a = group_of("a");
   const auto alone = groups::standing_alone(a);
-  REQUIRE(alone.changes.size() == 2);
+  REQUIRE(alone.changes.size() == 3);
   CHECK(alone.changes[0] == codec::wanted_change{raft::change_kind::add_learner, node(2), {}});
   a.core.peers = raft::make_configuration({node(1), node(2)}, {node(3), node(4)});
   const auto back = groups::bringing_back(plan.groups[0], a, node_with({a}));
   REQUIRE(back.changes.size() == 1);
   CHECK(back.changes[0] ==
         codec::wanted_change{raft::change_kind::add_voter, node(3), "127.0.0.1:7003"});
+}
+
+TEST_CASE("restore plan: its demotion closes the group, and an operator's does not") {
+  const auto a = group_of("a");
+  const auto target = raft::make_configuration({node(1)}, {node(2), node(3)});
+  auto change = groups::standing_alone(a);
+  CHECK(groups::closes_group(change, a.core.peers, target));
+  change.changes.pop_back();
+  CHECK_FALSE(groups::closes_group(change, a.core.peers, target));
+}
+
+TEST_CASE("restore plan: a group stays closed until a majority of its former voters is back") {
+  const auto five = raft::make_configuration({node(1), node(2), node(3), node(4), node(5)});
+  groups::closure closure;
+  CHECK(closure.after(five, 5, false) == 0);
+  CHECK(closure.after(five, 5, true) == 3);
+  closure.appended(3);
+  closure.applied(0);  // an earlier entry
+  CHECK(closure.after(raft::make_configuration({node(1), node(2)}), 5, false) == 3);
+  CHECK(closure.after(raft::make_configuration({node(1), node(2), node(3)}), 5, false) == 0);
+  CHECK(closure.after(raft::make_configuration({node(1)}), 1, false) == 1);
+}
+
+TEST_CASE("restore plan: a replica rejects a state for an empty group once its log has grown") {
+  auto now = group_of("a").core;
+  now.peers = raft::make_configuration({node(1)});
+  now.last = raft::log_index{6};
+  const auto takes = [&now](std::uint64_t empty_at) {
+    const auto level = codec::level_of(codec::feature::closed_groups);
+    return groups::may_take(groups::prepared_state(node(1), {level, raft::log_index{empty_at}},
+                                                   {{at, now.hard.term, now.peers}, {}}),
+                            now, level);
+  };
+  CHECK(takes(6));
+  CHECK_FALSE(takes(5));
+  CHECK(takes(0));
+}
+
+TEST_CASE("restore plan: an app with a failed shard keeps its marks, and one with data does not") {
+  const groups::restore_plan plan{.backup = "b",
+                                  .groups = {wanted("bank:0"), wanted("shop:0"), wanted("shop:1")},
+                                  .origin = "backup b",
+                                  .is_marked = true,
+                                  .kept = {"mail:0"},
+                                  .failed = {{"bank:1", "lost"}, {"mail:0", "has data"}}};
+  CHECK(groups::decode_plan(groups::encode_plan(plan)).value() == plan);
+  CHECK(groups::shards_to_unmark(plan) == std::vector<std::string>{"shop:0", "shop:1", "mail:0"});
+}
+
+TEST_CASE("restore plan: it does not wait for a voter that an operator has removed") {
+  auto now = group_of("a").core;
+  now.peers = raft::make_configuration({node(1)}, {node(2)});
+  CHECK(groups::remaining_voters(wanted("a"), now, {}, 0) == std::vector{node(1), node(2)});
+  now.soft.role = raft::role::follower;
+  CHECK(groups::remaining_voters(wanted("a"), now, {}, 0) == wanted("a").voters);
+}
+
+TEST_CASE("restore plan: a group's record names the restore, unless that replaced data") {
+  // On disk: do not change.
+  CHECK(groups::encode_restore_record({at, "backup b"}) == "1000 backup b");
+  CHECK(groups::decode_restore_record("1000 backup b").at == at);
+  CHECK(groups::decode_restore_record("1000 backup b").is_from("backup b"));
+  CHECK_FALSE(groups::decode_restore_record("1000 ").is_from(""));
+  for (const auto* other : {"", "1000", "x backup b", "1x backup b"}) {
+    CHECK(groups::decode_restore_record(other).at.is_none());
+  }
 }
 
 TEST_CASE("restore plan: it round-trips, and other input is rejected") {

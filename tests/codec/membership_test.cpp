@@ -34,6 +34,15 @@ TEST_CASE("a configuration's context is its address book until it has a generati
   CHECK_FALSE(codec::decode_context(""));
 }
 
+TEST_CASE("a closed group's context has the voters that open it, also without a generation") {
+  const codec::configuration_context context{.book = {{node_id{4}, "h:1", 77}}, .closed_below = 2};
+  // On disk: do not change.
+  CHECK(samples::to_hex(codec::encode_context(context)) == "940000c408919304a3683a314d02");
+  CHECK(*codec::decode_context(codec::encode_context(context)) == context);
+  CHECK_FALSE(codec::decode_context(samples::from_hex("94 02 09 c4 01 90 00")));
+  CHECK_FALSE(codec::decode_context(samples::from_hex("94 02 09 c4 01 90 cf 0000000100000000")));
+}
+
 TEST_CASE("a membership request survives") {
   const codec::membership_request wanted{
       raft::joint_transition::explicit_leave,

@@ -18,6 +18,7 @@
 #include "apps/ctl/backup/hashes.hpp"
 #include "apps/ctl/terminal.hpp"
 #include "backup/rules/renamed_backup.hpp"
+#include "backup/rules/saved_layouts.hpp"
 #include "codec/bounded_json.hpp"
 #include "codec/checksum.hpp"
 #include "codec/unnamed_group.hpp"
@@ -70,7 +71,7 @@ class restore_run {
 
   outcome run() {
     input_ = given_.file == "-" ? STDIN_FILENO : ::open(given_.file.c_str(), O_RDONLY | O_CLOEXEC);
-    struct stat found{};
+    struct stat found {};
     if (input_ < 0 || ::fstat(input_, &found) != 0) {
       return file_fails(given_.file, "cannot be read");
     }
@@ -110,6 +111,7 @@ class restore_run {
       return done;
     }
     line_.clear();
+    warn_of_other_layouts(session_, kinds_);
     is_repeated_ = *state == "done";
     return verify(is_repeated_ ? "nothing to do: this backup is already restored" : "restored");
   }
@@ -213,12 +215,12 @@ class restore_run {
       const bool has_named_group =
           std::ranges::count(given_.groups, app.name, codec::app_of_shard) > 0;
       if (!is_selected(app.name) && !has_named_group) continue;
-      if (!app.is_kind()) apps_.push_back(app);
+      (app.is_kind() ? kinds_ : apps_).push_back(app);
       body["apps"].push_back({{"name", app.name},
                               {"shards", app.shard_count},
                               {"version", app.version},
                               {"workers", app.has_workers}});
-      if (app.has_zones) body["apps"].back()["has_zones"] = true;
+      body["apps"].back().update(groups::describe_layout(app));
     }
     const auto wanted = body.dump();
     auto [endpoints, is_in_progress, last] = candidates(backup_);
@@ -340,7 +342,8 @@ class restore_run {
         return backup_fails(exit_outcome_unknown,
                             endpoint_ +
                                 " stopped responding. It resumes the restore when it runs again; "
-                                "repeat the command to wait for it");
+                                "repeat the command to wait for it. If it is permanently lost, "
+                                "repeat the command with the other nodes");
       }
       std::this_thread::sleep_for(progress_pause);
     }
@@ -416,7 +419,10 @@ class restore_run {
     return backup_fails(
         exit_unreachable,
         "not restored: " + names_text(outcomes.groups(groups::job_outcome::failed)) +
-            ". Remove the cause, and repeat the command without --replace");
+            ". Remove the cause, and repeat the command" +
+            (given_.replace ? ". That replaces the other groups again, unless you select the "
+                              "failed ones with --group"
+                            : ""));
   }
 
   [[nodiscard]] bool has_kinds() const {
@@ -527,12 +533,13 @@ class restore_run {
   std::uint64_t read_ = 0;
   std::uint64_t sent_ = 0;
   std::vector<saved_group> saved_;
-  std::string backup_;                   ///< identifies the backup and the chosen groups
-  std::vector<codec::backup_app> apps_;  ///< the selected ones
-  std::vector<std::string> optional_;    ///< groups that the cluster need not have
-  std::vector<std::string> left_out_;    ///< those of them that it does not have
-  bool is_repeated_ = false;             ///< an earlier command has restored this backup
-  std::optional<json> listed_apps_;      ///< after the restore
+  std::string backup_;                    ///< identifies the backup and the chosen groups
+  std::vector<codec::backup_app> apps_;   ///< the selected ones
+  std::vector<codec::backup_app> kinds_;  ///< likewise
+  std::vector<std::string> optional_;     ///< groups that the cluster need not have
+  std::vector<std::string> left_out_;     ///< those of them that it does not have
+  bool is_repeated_ = false;              ///< an earlier command has restored this backup
+  std::optional<json> listed_apps_;       ///< after the restore
   progress_line line_;
 };
 

@@ -1,0 +1,42 @@
+// restored_data: what a restore finds in a group: data that only `replace` may discard, or the
+// state from an earlier attempt. Independent of backup files. All functions block.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "backup/state_copies.hpp"
+
+namespace troupe::groups {
+
+/// A cluster record of the restore that a group's state began with.
+struct restore_record {
+  raft::log_index at;  ///< none if there is no record
+  std::string origin;  ///< see restore_plan::origin
+
+  [[nodiscard]] bool is_from(const std::string& wanted) const {
+    return !wanted.empty() && origin == wanted;
+  }
+};
+
+/// On disk; see docs/specification/log-format.md.
+std::string encode_restore_record(const restore_record& record);
+restore_record decode_restore_record(std::string_view value);
+
+/// Of this node's replica. Error: storage_failed.
+raft::expected<restore_record, error> restore_record_of(const state_copies& states,
+                                                        raft::group_id group);
+
+/// Error refused: this node's replica has data other than cluster records, or is faulty, so that
+/// its log may have some.
+error check_replica_is_empty(node& on, const state_copies& states, raft::group_id group,
+                             const std::string& name);
+
+/// Checks the committed state, by waiting until this node's replicas have applied it. Accepts the
+/// groups that are restored from `origin` already. Errors: refused, as above; no_leader if that
+/// state cannot be read now. A kind's group without a leader passes, and fails alone later.
+error check_groups_are_empty(node& on, const state_copies& states,
+                             const std::vector<std::string>& groups, const std::string& origin);
+
+}  // namespace troupe::groups
