@@ -112,7 +112,8 @@ class Operator:
     def move(self, group, voters):
         """Only starts the move."""
         self.commands.repeat("group", "move", group, "--voters",
-                             ",".join(str(node.id) for node in voters))
+                             ",".join(str(node.id) for node in voters),
+                             is_final=lambda result: "already has this placement" in result.text)
 
     def unsettle(self, choice):
         """May leave a node catching up, or a group moving. Returns the order of endpoints."""
