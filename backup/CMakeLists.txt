@@ -5,7 +5,7 @@ troupe_unit(backup_rules COLD rules/*)
 troupe_unit(backup_reshard COLD resharded_backup scratch_states resharding/*)
 add_library(troupe_backup_rules OBJECT ${backup_rules})
 troupe_compile_together(troupe_backup_rules ${backup_rules})
-target_link_libraries(troupe_backup_rules PRIVATE troupe::codec)
+target_link_libraries(troupe_backup_rules PRIVATE troupe::codec nlohmann_json::nlohmann_json)
 target_compile_options(troupe_backup_rules PRIVATE $<TARGET_PROPERTY:troupe_raft,COMPILE_OPTIONS>)
 
 troupe_folder(backup DEPENDS troupe::durable

@@ -29,6 +29,8 @@ constexpr milliseconds shard_request_timeout{3'000};
 /// A replica that has not applied the hold by then is passed over.
 constexpr milliseconds pin_catch_up_timeout{500};
 constexpr milliseconds pin_call_timeout{2'000};
+constexpr std::string_view unheld_warning =
+    "its shards could not be saved together, so a restore may lose or repeat their messages";
 
 bool is_healthy_replica(const groups::group_entry& entry) {
   return held_up(entry).empty() && !groups::is_out_of_service(entry.monitor()->state());
@@ -73,12 +75,13 @@ class app_views::attempt {
   }
 
   /// The channels that do not fit together.
-  raft::expected<std::vector<broken_channel>, error> run() {
-    auto why = view.is_registered ? pin_while_held() : pin_newest();
+  raft::expected<std::vector<broken_channel>, error> run(bool takes_best) {
+    auto why = takes_best ? pin_best() : pin_while_held();
     if (why.code != error_code::ok) return raft::unexpected(std::move(why));
     std::vector<channels_reply> channels(shards_.size());
     std::map<raft::node_id, std::vector<std::uint32_t>> held_by;
     for (std::uint32_t i = 0; i < count(); ++i) held_by[view.holders[i]].push_back(i);
+    held_by.erase(raft::node_id{});
     for (const auto& [holder, numbers] : held_by) {
       const call_message request{{{"ask", "channels"}, {"view", view.name}, {"shards", numbers}}};
       const auto reply = views_.calls_.start(holder, request).wait();
@@ -121,20 +124,18 @@ class app_views::attempt {
     return why;
   }
 
-  /// Nothing runs, so a replica that stopped before the others stays behind.
-  error pin_newest() {
-    std::map<raft::node_id, std::vector<std::uint64_t>> asked;
-    for (const auto& shard : shards_) {
-      for (const auto node : shard.candidates) asked[node].push_back(shard.id.value());
+  error pin_best() {
+    const auto warnings = views_.choose_best(shards_);
+    if (!warnings) return warnings.error();
+    std::map<std::string, std::string> shards_by_warning;
+    for (std::uint32_t i = 0; i < count(); ++i) {
+      shards_[i].may_be_absent = shards_[i].candidates.empty();
+      if ((*warnings)[i].empty()) continue;
+      auto& names = shards_by_warning[(*warnings)[i]];
+      names.append(names.empty() ? "" : ", ").append(shards_[i].name);
     }
-    for (const auto& [node, ids] : asked) {
-      const call_message request{{{"ask", "applied"}, {"view", view.name}, {"ids", ids}}};
-      const auto reply = views_.calls_.start(node, request).wait();
-      if (!reply) return reply.error();
-      for (auto& shard : shards_) {
-        const auto index = reply->fields.value(std::to_string(shard.id.value()), std::uint64_t{0});
-        shard.held_at = std::max(shard.held_at, raft::log_index{index});
-      }
+    for (const auto& [why, names] : shards_by_warning) {
+      view.warning.append(view.warning.empty() ? "" : "; ").append(names).append(": ").append(why);
     }
     return pin_all();
   }
@@ -165,7 +166,9 @@ class app_views::attempt {
   error pin_all() {
     views_.pin_on_candidates(view.name, saved_as::stopped_shard, shards_);
     for (std::uint32_t i = 0; i < count(); ++i) {
-      if (shards_[i].holder.is_none()) return missing(i, "no replica is healthy and up to date");
+      if (shards_[i].holder.is_none() && !shards_[i].may_be_absent) {
+        return missing(i, "no replica is healthy and up to date");
+      }
       view.holders.push_back(shards_[i].holder);
     }
     return {};
@@ -228,21 +231,34 @@ void app_views::stop() {
   local_.stop();
 }
 
+std::vector<codec::backup_app> apps_to_save(const placement::directory& state) {
+  std::vector<codec::backup_app> all;
+  for (const auto& [name, app] : state.apps) {
+    all.push_back(
+        {name, app.shard_count, app.is_kind() ? app.active_version : 0, app.has_workers()});
+    all.back().layout = state.layout_of(name);
+    all.back().has_zones = !all.back().layout.zones.empty();
+  }
+  return all;
+}
+
 std::vector<codec::backup_app> app_views::apps() const {
   std::vector<codec::backup_app> all;
   if (const auto& directory = node_->inside().cluster) {
-    directory->read([&](const placement::directory& state) {
-      for (const auto& [name, app] : state.apps) {
-        all.push_back(
-            {name, app.shard_count, app.is_kind() ? app.active_version : 0, app.has_workers()});
-        all.back().has_zones = !state.layout_of(name).zones.empty();
-      }
-    });
+    directory->read([&](const placement::directory& state) { all = apps_to_save(state); });
   }
   return all;
 }
 
 raft::expected<app_view, error> app_views::pin(const std::string& app) {
+  return pin_app(app, false);
+}
+
+raft::expected<app_view, error> app_views::pin_best_replicas(const std::string& app) {
+  return pin_app(app, true);
+}
+
+raft::expected<app_view, error> app_views::pin_app(const std::string& app, bool takes_best) {
   milliseconds held{};
   for (int attempts = 1;; ++attempts) {
     const auto& directory = node_->inside().cluster;
@@ -252,9 +268,15 @@ raft::expected<app_view, error> app_views::pin(const std::string& app) {
       return raft::unexpected(error{error_code::unknown_group, "there is no app " + app, {}});
     }
     attempt next(*this, *cluster, *record);
-    const auto broken = next.run();
+    // An app that no node runs cannot be held, but its shards do not change either.
+    const bool is_held = !takes_best && next.view.is_registered;
+    const auto broken = next.run(!is_held);
     held = next.view.held = std::max(held, next.view.held);
-    if (broken && broken->empty()) return std::move(next.view);
+    if (broken && !is_held && (next.view.is_registered || !broken->empty())) {
+      auto& warning = next.view.warning;
+      warning.append(warning.empty() ? "" : "; ").append(unheld_warning);
+    }
+    if (broken && (broken->empty() || !is_held)) return std::move(next.view);
     drop(next.view.name);
     if (!broken) {
       auto why = broken.error();

@@ -22,10 +22,11 @@ namespace troupe::durable {
 
 struct app_view {
   std::string name;
-  std::vector<raft::node_id> holders;  ///< by shard
+  std::vector<raft::node_id> holders;  ///< by shard; none if no running node has its data
   std::uint32_t version = 0;           ///< the highest of its shards
   std::chrono::milliseconds held{};    ///< the longest that deliveries were held in one attempt
   bool is_registered = true;           ///< some node has the app's code
+  std::string warning{};               ///< why writes or messages may be missing; empty if none can
 };
 
 struct group_export {
@@ -42,25 +43,30 @@ struct group_exports {
   bool is_directory_current = true;
 };
 
+/// The apps and kinds of the directory. Only a kind has its version.
+std::vector<codec::backup_app> apps_to_save(const placement::directory& state);
+
 class app_views {
  public:
   explicit app_views(std::shared_ptr<node> running);
 
-  /// The apps and kinds of the directory. Only a kind has its version. Does not block.
+  /// apps_to_save() of this node's directory. Does not block.
   [[nodiscard]] std::vector<codec::backup_app> apps() const;
-  /// Every write that was acknowledged before this call is in the view. Errors: unknown_group; a
-  /// retriable one if a shard has no leader or no healthy replica; refused if the channels do not
-  /// fit together after several attempts.
+  /// Every write that was acknowledged before this call is in the view, unless no node runs the app
+  /// and the view has a warning. Errors: unknown_group; a retriable one if a shard has no leader or
+  /// no healthy replica; refused if the channels do not fit together after several attempts.
   raft::expected<app_view, error> pin(const std::string& app);
-  /// The same for a group that is saved by itself. It is shard 0 of the view.
+  /// For an app that pin() cannot save: takes the best replica of each shard, without a hold.
+  raft::expected<app_view, error> pin_best_replicas(const std::string& app);
+  /// Like pin(), for a group that is saved by itself. It is shard 0 of the view.
   raft::expected<app_view, error> pin_group(const std::string& group);
   /// Up to groups_per_batch groups that are saved by themselves, each with its own outcome. Waits
   /// up to `patience` for the leader of one that has a majority, and otherwise takes its best
   /// replica. After an error, as when a node fails, try again.
   raft::expected<group_exports, error> export_groups(const std::vector<std::string>& names,
                                                      std::chrono::milliseconds patience);
-  /// For a shard of an app that no node runs: why a view may be missing writes, or else empty.
-  [[nodiscard]] std::string missing_writes(const std::string& shard) const;
+  /// False only if no running node has any data of the group.
+  [[nodiscard]] bool has_replica(raft::group_id group) const;
   /// See pinned_group::part().
   raft::expected<std::string, error> part(const std::string& view, raft::node_id holder,
                                           std::uint32_t shard, std::uint64_t number) const;
@@ -76,10 +82,15 @@ class app_views {
     placement::node_list candidates{};  ///< not tried yet, best first
     raft::log_index held_at{};          ///< the replica must have applied this entry
     bool may_be_impaired = false;
-    raft::node_id holder{};  ///< once it is pinned
+    raft::node_id holder{};      ///< once it is pinned
+    bool may_be_absent = false;  ///< no running node has its data
   };
   class attempt;
   class batch;
+  raft::expected<app_view, error> pin_app(const std::string& app, bool takes_best);
+  /// Makes each shard's best replica its only candidate. Returns why it may be missing writes.
+  raft::expected<std::vector<std::string>, error> choose_best(
+      std::vector<wanted_shard>& shards) const;
   /// Those of the `holders` that this node reaches, beginning with itself.
   [[nodiscard]] placement::node_list reached_among(const placement::node_list& holders) const;
   /// Asks the next candidate of each shard that is not pinned yet, until none is left.

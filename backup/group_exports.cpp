@@ -96,7 +96,7 @@ class app_views::batch {
       result.groups[i].holder = shards_[i].holder;
       if (!is_open(i)) continue;
       result.groups[i].outcome = job_outcome::failed;
-      result.groups[i].message = "no running node has any of its data";
+      result.groups[i].message = groups::no_replica_warning;
     }
     note_removals(patience);
     return {};
@@ -303,14 +303,33 @@ raft::expected<app_view, error> app_views::pin_group(const std::string& group) {
   return raft::unexpected(std::move(why));
 }
 
-std::string app_views::missing_writes(const std::string& shard) const {
-  std::uint64_t id = 0;
-  node_->inside().cluster->read([&](const placement::directory& state) {
-    if (const auto* found = placement::lookup(state.group_ids, shard)) id = found->value();
-  });
-  const auto seen = ask_for_replicas(calls_, {id});
-  if (seen && seen->contains(id)) return groups::best_source(seen->at(id)).warning;
-  return seen ? "no replica responds" : seen.error().message;
+bool app_views::has_replica(raft::group_id group) const {
+  const auto seen = ask_for_replicas(calls_, {group.value()});
+  return !seen || seen->contains(group.value());
+}
+
+raft::expected<std::vector<std::string>, error> app_views::choose_best(
+    std::vector<wanted_shard>& shards) const {
+  std::vector<std::uint64_t> ids;
+  ids.reserve(shards.size());
+  for (const auto& shard : shards) ids.push_back(shard.id.value());
+  const auto seen = ask_for_replicas(calls_, ids);
+  if (!seen) return raft::unexpected(seen.error());
+  std::vector<std::string> warnings;
+  for (auto& shard : shards) {
+    auto& warning = warnings.emplace_back(groups::no_replica_warning);
+    shard.candidates.clear();
+    const auto* const replicas = placement::lookup(*seen, shard.id.value());
+    if (replicas == nullptr) continue;
+    const auto source = groups::best_source(*replicas);
+    const auto& best = (*replicas)[source.replica];
+    if (best.applied == 0) continue;
+    shard.candidates = {raft::node_id{best.node}};
+    shard.held_at = raft::log_index{best.applied};
+    shard.may_be_impaired = true;
+    warning = source.warning;
+  }
+  return warnings;
 }
 
 // ---- on the nodes that hold the groups

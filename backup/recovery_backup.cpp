@@ -29,14 +29,12 @@ error file_error(const persistence::status& why) {
 
 /// Without the versions of apps with several shards, which their views have.
 backup_survey survey_for_backup(node& on, const placement::directory& state) {
-  backup_survey survey{.level = static_cast<std::uint32_t>(agreed_level(on))};
+  backup_survey survey{.apps = durable::apps_to_save(state),
+                       .level = static_cast<std::uint32_t>(agreed_level(on))};
   const auto is_on_some_node = [&state](const auto& has) {
     return std::ranges::any_of(state.nodes, [&](const auto& node) { return has(node.second); });
   };
   for (const auto& [name, app] : state.apps) {
-    survey.apps.push_back(
-        {name, app.shard_count, app.is_kind() ? app.active_version : 0, app.has_workers()});
-    survey.apps.back().has_zones = !state.layout_of(name).zones.empty();
     const auto runs = [&record = app](const auto& node) { return node.has_app(record); };
     if (!is_on_some_node(runs)) survey.unregistered.insert(name);
   }
@@ -91,16 +89,25 @@ class backup_saver {
     for (const auto& [app, view] : of_apps_) {
       for (std::uint32_t i = 0; why.code == error_code::ok && i < view.holders.size(); ++i) {
         const auto& shard = head_.groups[saved_++];
-        why = save_parts(shard, view.name, i, {.holder = view.holders[i]});
-        const auto warning = view.is_registered ? std::string() : views_.missing_writes(shard);
-        report_.add(shard, warning.empty() ? job_outcome::done : job_outcome::warned, warning);
+        const auto holder = view.holders[i];
+        why = holder.is_none() ? save_empty(shard)
+                               : save_parts(shard, view.name, i, {.holder = holder});
+        report_.add(shard, holder.is_none() ? job_outcome::failed : job_outcome::done,
+                    holder.is_none() ? std::string(no_replica_warning) : std::string());
       }
     }
     while (why.code == error_code::ok && saved_ < head_.groups.size()) why = save_batch();
     for (const auto& [app, view] : of_apps_) views_.drop(view.name);
     if (why.code == error_code::ok) why = write(writer_.end());
-    if (why.code == error_code::ok) why = keep_as(path);
-    return why.code == error_code::ok ? doubts_about(path) : why;
+    if (why.code != error_code::ok) return why;
+    const auto missing = doubts();
+    if (missing.empty()) return keep_as(path);
+    const auto other_path = path + std::string(incomplete_ending);
+    if (why = keep_as(other_path); why.code != error_code::ok) return why;
+    return {
+        error_code::refused,
+        other_path + " was saved, but may be missing writes: " + report_.summary("saved") + missing,
+        {}};
   }
 
  private:
@@ -141,6 +148,13 @@ class backup_saver {
       if (app.shard_count > 1) why = pin(app);
       if (why.code != error_code::ok) return why;
     }
+    std::erase_if(survey.apps, [&](const auto& app) {
+      if (app.is_kind() || has_data(app, *state)) return false;
+      survey.groups.erase(app.name);
+      of_apps_.erase(app.name);
+      app_warnings_[app.name] = "is left out: " + std::string(no_replica_warning);
+      return true;
+    });
     head_ = *backup_contents(survey, {});
     head_.made_ms = system_now_ms();
     head_.cluster = node_.inside().facts->cluster;
@@ -151,11 +165,24 @@ class backup_saver {
   error pin(codec::backup_app& app) {
     durable::app_view view;
     auto why = obtain<durable::app_view>(view, [&] { return views_.pin(app.name); });
+    if (may_pass(why)) {
+      why = obtain<durable::app_view>(view, [&] { return views_.pin_best_replicas(app.name); });
+    }
     if (why.code != error_code::ok) return why;
     of_apps_[app.name] = view;
+    if (!view.warning.empty()) app_warnings_[app.name] = view.warning;
     app.version = view.version;
     if (view.holders.size() == app.shard_count) return {};
     return {error_code::no_leader, "app " + app.name + " was just resharded; try again", {}};
+  }
+
+  [[nodiscard]] bool has_data(const codec::backup_app& app,
+                              const placement::directory& state) const {
+    if (const auto* view = placement::lookup(of_apps_, app.name)) {
+      return !std::ranges::all_of(view->holders, &raft::node_id::is_none);
+    }
+    const auto* const id = placement::lookup(state.group_ids, app.name);
+    return id == nullptr || views_.has_replica(*id);
   }
 
   /// May end early, at a group whose node fails while it is read.
@@ -202,6 +229,10 @@ class backup_saver {
       return {
           error_code::no_leader, "group " + group + " cannot be saved: " + exported.message, {}};
     }
+    return save_empty(group);
+  }
+
+  error save_empty(const std::string& group) {
     const auto frames = writer_.begin_group({group, {}, {}});
     return write(frames + writer_.end_group(0, 0));
   }
@@ -222,16 +253,17 @@ class backup_saver {
     return {};
   }
 
-  [[nodiscard]] error doubts_about(const std::string& path) const {
-    std::string doubts;
+  /// Empty if the backup is complete.
+  [[nodiscard]] std::string doubts() const {
+    std::string all;
     for (const auto outcome : {job_outcome::failed, job_outcome::warned}) {
-      for (const auto& line : report_.lines(outcome)) doubts.append("; ").append(line);
+      for (const auto& line : report_.lines(outcome)) all.append("; ").append(line);
     }
-    if (!is_directory_current_) doubts.append("; ").append(stale_directory_warning);
-    if (doubts.empty()) return {};
-    return {error_code::refused,
-            path + " was saved, but may be missing writes: " + report_.summary("saved") + doubts,
-            {}};
+    for (const auto& [app, why] : app_warnings_) {
+      all.append("; app ").append(app).append(": ").append(why);
+    }
+    if (!is_directory_current_) all.append("; ").append(stale_directory_warning);
+    return all;
   }
 
   void keep_views() {
@@ -276,6 +308,7 @@ class backup_saver {
   std::size_t saved_ = 0;                             ///< of the head's groups
   int failed_reads_ = 0;                              ///< of the next one
   job_report report_;
+  std::map<std::string, std::string> app_warnings_;
   bool is_directory_current_ = true;
   bool can_write_ = true;
   std::chrono::steady_clock::time_point kept_at_ = std::chrono::steady_clock::now();

@@ -4,11 +4,13 @@
 #include <chrono>
 #include <future>
 
+#include "actors/logging.hpp"
 #include "backup/directory_calls.hpp"
 #include "cluster/directory/cluster_directory.hpp"
 #include "cluster/directory/level_check.hpp"
 #include "cluster/placement/planner/app_plan.hpp"
 #include "cluster/placement/wording.hpp"
+#include "cluster/planning/kind_rules.hpp"
 #include "codec/group_name.hpp"
 #include "node/node_internals.hpp"
 
@@ -19,7 +21,59 @@ constexpr std::chrono::minutes group_creation_timeout{1};
 /// Twice what a node works on at a time, so that the timeout is hardly spent in a queue.
 constexpr std::size_t creations_in_flight_max = 512;
 
+/// See restore_layouts().
+codec::kind_layout layout_after_restore(const placement::directory& state,
+                                        const codec::backup_app& saved,
+                                        const std::vector<std::string>& groups) {
+  auto own = state.layout_of(saved.name);
+  const codec::kind_layout merged{own.replicas != 0 ? own.replicas : saved.layout.replicas,
+                                  own.zones.empty() ? saved.layout.zones : own.zones,
+                                  own.one_per_zone || saved.layout.one_per_zone};
+  if (merged == own) return own;
+  const std::set<std::string_view> restored(groups.begin(), groups.end());
+  const bool has_other_groups = std::ranges::any_of(state.groups, [&](const auto& group) {
+    return group.second.app == saved.name && !restored.contains(group.second.name);
+  });
+  const bool can_be_met =
+      next_placing_step(state, saved.name, merged, false).next == group_step::action::propose;
+  return can_be_met && !has_other_groups ? merged : own;
+}
+
+/// This cluster's zones may have other names, and then only an operator can choose them.
+error check_saved_zones(const placement::directory& state, const codec::backup_app& saved,
+                        const std::vector<std::string>& groups) {
+  if (!saved.has_zones || !state.is_kind(saved.name) ||
+      std::ranges::count(groups, saved.name, codec::app_of_shard) == 0 ||
+      !layout_after_restore(state, saved, groups).zones.empty()) {
+    return {};
+  }
+  return {error_code::refused,
+          "kind " + saved.name +
+              " had to stay in certain zones when it was saved: first run troupectl placement "
+              "kind " +
+              saved.name + " --zones, with those of this cluster that may hold it",
+          {}};
+}
+
 }  // namespace
+
+error restore_layouts(node& on, const std::vector<codec::backup_app>& apps,
+                      const std::vector<std::string>& groups) {
+  for (const auto& saved : apps) {
+    if (saved.layout == codec::kind_layout{}) continue;
+    const auto state = current_directory(on);
+    if (!state) return state.error();
+    const auto layout = layout_after_restore(**state, saved, groups);
+    if (layout != saved.layout) {
+      actors::log_warning("kind {} has other replicas or zones than in the backup", saved.name);
+    }
+    if (layout == (*state)->layout_of(saved.name)) continue;
+    const kind_placement wanted{layout.replicas, layout.zones, layout.one_per_zone};
+    auto why = on.place_kind(saved.name, wanted, group_creation_timeout).get();
+    if (why.code != error_code::ok) return why;
+  }
+  return {};
+}
 
 raft::expected<std::vector<restored_group>, error> groups_to_create(
     node& on, const std::vector<codec::backup_app>& apps, const std::vector<std::string>& groups) {
@@ -28,6 +82,10 @@ raft::expected<std::vector<restored_group>, error> groups_to_create(
   const auto current = current_directory(on);
   if (!current) return raft::unexpected(current.error());
   const auto& state = **current;
+  for (const auto& app : apps) {
+    auto why = check_saved_zones(state, app, groups);
+    if (why.code != error_code::ok) return raft::unexpected(std::move(why));
+  }
   const auto voters = placement::default_voters(state);
   for (const auto& name : groups) {
     const std::string kind(codec::kind_named_by(name));

@@ -1,5 +1,5 @@
-// restored_kinds: creates those groups of a backup's kinds that the cluster does not have.
-// Independent of their data. See docs/internals/backup.md.
+// restored_kinds: gives a backup's kinds their layouts, and creates those of their groups that the
+// cluster does not have. Independent of their data. See docs/internals/backup.md.
 //
 // All functions block.
 #pragma once
@@ -19,10 +19,16 @@ class node;
 namespace troupe::groups {
 
 /// Those of `groups` that create_groups() would create, with the voters that they get while
-/// placement is disabled. `apps` are the backup's. Changes nothing. Errors: refused, or that of
-/// reading the directory.
+/// placement is disabled. `apps` are the backup's. Changes nothing. Errors: refused, also if a
+/// kind's data would leave its zones, or that of reading the directory.
 raft::expected<std::vector<restored_group>, error> groups_to_create(
     node& on, const std::vector<codec::backup_app>& apps, const std::vector<std::string>& groups);
+
+/// Call it before create_groups(), with the selected `apps` and `groups`. Safe to repeat. A kind
+/// keeps what is set in this cluster, and gets the rest of its saved layout. It gets nothing if the
+/// nodes cannot meet that, or if groups outside the restore would have to move.
+error restore_layouts(node& on, const std::vector<codec::backup_app>& apps,
+                      const std::vector<std::string>& groups);
 
 /// Safe to repeat. Returns once they accept commands, with the causes for those that do not.
 /// Those of `must_be_new` fail if someone else has created them.

@@ -47,6 +47,7 @@ class backup_fields {
     return ok_ ? load_big_endian<Number>(&bytes.front()) : Number{};
   }
   std::string_view text() { return take(number<std::uint32_t>()); }
+  void require(bool holds) { ok_ = ok_ && holds; }
   [[nodiscard]] bool ok() const { return ok_; }
   [[nodiscard]] bool is_over() const { return left_.empty(); }
 
@@ -105,7 +106,28 @@ bool has_valid_names(const backup_head& head) {
   });
 }
 
+void add_layout(std::string& out, const kind_layout& layout) {
+  add_number(out, layout.replicas);
+  add_number(out, static_cast<std::uint8_t>(layout.one_per_zone ? 1 : 0));
+  add_number(out, static_cast<std::uint32_t>(layout.zones.size()));
+  for (const auto& zone : layout.zones) add_text(out, zone);
+}
+
+kind_layout take_layout(backup_fields& fields) {
+  kind_layout layout;
+  layout.replicas = fields.number<std::uint32_t>();
+  layout.one_per_zone = fields.number<std::uint8_t>() != 0;
+  const auto zones = fields.number<std::uint32_t>();
+  fields.require(zones <= layout_zones_max);
+  for (std::uint32_t i = 0; fields.ok() && i < zones; ++i) {
+    fields.require(layout.zones.emplace_back(fields.text()).size() <= zone_bytes_max);
+  }
+  return layout;
+}
+
 std::uint32_t version_for(const backup_head& head) {
+  const auto has_layout = [](const backup_app& app) { return app.layout != kind_layout{}; };
+  if (std::ranges::any_of(head.apps, has_layout)) return 5;
   if (std::ranges::any_of(head.apps, &backup_app::is_kind)) return 4;
   if (head.level != 0) return 3;
   return head.apps.empty() ? 1 : 2;
@@ -187,6 +209,7 @@ std::string backup_writer::begin(const backup_head& head) {
     const bool flag = app.is_kind() ? app.is_partial : app.has_workers;
     const int flags = (flag ? 1 : 0) + (app.has_zones ? 2 : 0);
     if (version >= 3) add_number(body, static_cast<std::uint8_t>(flags));
+    if (version >= 5 && app.is_kind()) add_layout(body, app.layout);
   }
   if (version >= 3) add_number(body, head.level);
   std::string out(backup_magic);
@@ -300,6 +323,7 @@ backup_reader::understood<backup_head> backup_reader::begin() {
     const unsigned flags = version >= 3 ? fields.number<std::uint8_t>() : 0;
     (app.is_kind() ? app.is_partial : app.has_workers) = (flags & 1U) != 0;
     app.has_zones = app.is_kind() && (flags & 2U) != 0;
+    if (version >= 5 && app.is_kind()) app.layout = take_layout(fields);
     head_.apps.push_back(std::move(app));
   }
   if (version >= 3) head_.level = fields.number<std::uint32_t>();

@@ -10,14 +10,15 @@
 #include <string_view>
 #include <vector>
 
+#include "codec/kind_layout.hpp"
 #include "raft/expected.hpp"
 #include "raft/types.hpp"
 
 namespace troupe::codec {
 
-/// The newest version, for backups with a kind. Others have version 3 if they have a `level`, 2 if
-/// they have apps of several shards, and otherwise 1.
-constexpr std::uint32_t backup_version = 4;
+/// The newest version, for backups with a kind that has a `layout`. Others have version 4 if they
+/// have a kind, 3 if they have a `level`, 2 if they have apps of several shards, and otherwise 1.
+constexpr std::uint32_t backup_version = 5;
 /// From this feature level on, a backup needs a cluster that has its level.
 constexpr std::uint32_t backup_level_min = 3;
 /// A record frame ends after this many bytes; only a larger record makes a larger frame.
@@ -28,10 +29,11 @@ constexpr std::size_t backup_frame_bytes = 1U << 20U;
 struct backup_app {
   std::string name;
   std::uint32_t shard_count = 0;  ///< 0 for a kind
-  std::uint32_t version = 0;  ///< the highest that is active in a shard; 0 with only one shard
-  bool has_workers = false;   ///< only in a backup with a `level`
-  bool is_partial = false;    ///< of a kind: only some of its groups were selected
-  bool has_zones = false;     ///< of a kind: it had to stay in certain zones; from level 7
+  std::uint32_t version = 0;      ///< the highest that is active in a shard; 0 with only one shard
+  bool has_workers = false;       ///< only in a backup with a `level`
+  bool is_partial = false;        ///< of a kind: only some of its groups were selected
+  bool has_zones = false;         ///< of a kind: it had to stay in certain zones; from level 7
+  kind_layout layout{};           ///< of a kind; from level 8
 
   [[nodiscard]] bool is_kind() const { return shard_count == 0; }
   friend bool operator==(const backup_app&, const backup_app&) = default;
@@ -60,7 +62,8 @@ bool is_of_kind(const std::vector<backup_app>& apps, std::string_view name);
 bool selects(const backup_head& head, const std::string& name, const std::string& group);
 
 /// The group's state after the entry at this index was applied. A kind's group that was removed
-/// while the backup was made has no index and no records, and is not restored.
+/// while the backup was made has no index and no records, and is not restored. Nor has a shard
+/// without a surviving replica, which is restored empty.
 struct backup_group {
   std::string name;
   raft::log_index index;

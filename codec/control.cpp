@@ -5,6 +5,8 @@
 namespace troupe::codec {
 
 constexpr std::size_t control_handlers_max = 256;
+/// Only in a group_control: a skip with `is_forced`, for which the bytes of a skip have no field.
+constexpr control_kind forced_skip{11};
 
 void fields(auto& f, is<handler_name> auto& m) {
   constexpr std::size_t bytes_max = 1024;
@@ -22,9 +24,9 @@ void fields(auto& f, is<halt_reply> auto& m) {
   f("halt reply.handler", m.handler);
 }
 
-void fields(auto& f, is<control> auto& m) {
+void fields(auto& f, is<control> auto& m, control_kind last = control_kind::reset_time) {
   f.tuple("control", 3);
-  f("control.kind", m.kind, as::at_most{static_cast<std::uint64_t>(control_kind::reset_time)});
+  f("control.kind", m.kind, as::at_most{static_cast<std::uint64_t>(last)});
   f.require(m.kind >= control_kind::activate, "control.kind: must not be 0");
   const bool is_version = m.kind == control_kind::activate || m.kind == control_kind::pin;
   f("control.number", m.number, as::at_most{is_version ? UINT32_MAX : UINT64_MAX});
@@ -37,7 +39,8 @@ void fields(auto& f, is<control> auto& m) {
 void fields(auto& f, is<group_control> auto& m) {
   f.tuple("group control", 2);
   f("group control.group", m.group);
-  f("group control.wanted", m.wanted);
+  fields(f, m.wanted, forced_skip);
+  f.require(m.wanted.kind != forced_skip || m.wanted.is_forced, "control.is_forced: must be true");
 }
 
 std::string encode_control(const control& c) {
@@ -52,14 +55,18 @@ raft::expected<control, decode_error> decode_control(std::string_view record) {
 }
 
 std::string encode_group_control(const group_control& c) {
+  auto sent = c;
+  if (c.wanted.kind == control_kind::skip && c.wanted.is_forced) sent.wanted.kind = forced_skip;
   field_writer out;
-  fields(out, c);
+  fields(out, sent);
   return std::move(out).take();
 }
 
 raft::expected<group_control, decode_error> decode_group_control(std::string_view record) {
   field_reader in(record);
-  return in.finish(in.read<group_control>());
+  auto read = in.read<group_control>();
+  if (read.wanted.kind == forced_skip) read.wanted.kind = control_kind::skip;
+  return in.finish(std::move(read));
 }
 
 std::string encode_halt_reply(const halt_reply& r) {

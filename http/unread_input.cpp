@@ -34,7 +34,7 @@ constexpr input_rule input_rules[] = {
     {"POST", "members/check", " changes transition "},
     {"POST", "groups/*/transfer", " to "},
     {"POST", "groups/*/pin", " version "},
-    {"POST", "groups/*/skip", " index term "},
+    {"POST", "groups/*/skip", " index term force "},
     {"POST", "groups/*/keep", " node "},
     {"POST", "groups/*/set-aside", " index term force "},
     {"POST", "groups/*/move", " from to voters "},
@@ -65,7 +65,7 @@ constexpr input_rule input_rules[] = {
     {"POST", "apps/*/resharding", {}, body_form::fields, " shards dry_run "},
     {"POST", "apps/*/start", {}, body_form::fields},
     {"POST", "apps/*/reset-time", {}, body_form::fields},
-    {"POST", "apps/*/views", {}, body_form::fields},
+    {"POST", "apps/*/views", {}, body_form::fields, " replicas "},
     // The other operations of an app check their parameters themselves.
     {"POST", "apps/*/*", {}, body_form::fields, "*"},
 };

@@ -24,9 +24,10 @@ error enable_recovery(node& on);
 
 /// Writes all groups to a file, which appears only when it is complete. It has every write that was
 /// acknowledged before the call. Each group is consistent by itself, and so are the shards of an
-/// app together. A group without a leader is saved from its best replica. Errors: storage_failed;
-/// no_leader if a shard of an app could not be read for `timeout`; refused if the file was written,
-/// but may be missing writes to the groups that the message names.
+/// app together. Errors: storage_failed; no_leader; refused if the backup may be missing writes to
+/// the groups that the message names, as when one had no leader for `timeout`. That backup has
+/// their best replicas and can be restored. It is written to `file` + ".incomplete", so that it
+/// replaces no complete one.
 error back_up(node& on, const std::string& file,
               std::chrono::milliseconds timeout = std::chrono::seconds{30});
 
@@ -41,11 +42,12 @@ struct restore_options {
 };
 
 /// Gives groups the data of a backup, and creates those that belong to a kind. Other groups stay as
-/// they are. Stop the writes first: those during a restore may be discarded. Every voter must be
-/// running, but a kind's group needs only a majority. Errors: invalid_argument, unknown_group (a
-/// processor or kind is not added), refused, storage_failed. After no_leader, the groups that the
-/// message names are not restored; repeat the call for them. After change_pending, another restore
-/// is running, or this one has taken longer than `timeout` and goes on; repeat the call to wait.
+/// they are. Only `replace` discards a write: without it, a group that gets data meanwhile is not
+/// restored. Commands wait while their group's state is replaced. Every voter must be running, but
+/// a kind's group needs only a majority. Errors: invalid_argument, unknown_group (a processor or
+/// kind is not added), refused, storage_failed. After no_leader, the groups that the message names
+/// are not restored; repeat the call for them. After change_pending, another restore is running, or
+/// this one has taken longer than `timeout` and goes on; repeat the call to wait.
 error restore(node& on, const std::string& file, const restore_options& options = {});
 
 /// A restored app of durable actors is stopped, because the cluster that it was saved from may

@@ -2,8 +2,11 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <tuple>
 #include <utility>
+
+#include "apps/ctl/discovery.hpp"
 
 namespace troupe::apps {
 
@@ -63,6 +66,39 @@ std::vector<shown_problem> problems_across(const std::vector<group_listing>& lis
     all.push_back({kind, message, group, std::move(where)});
   }
   return all;
+}
+
+outcome check_no_unregistered(const session& s, const std::vector<std::string>& ignored) {
+  auto all = s;
+  discover_nodes(all.client);
+  std::set<std::string> stored;
+  std::set<std::string> running;
+  for (const auto& listing : list_groups_at(all, all.client.endpoints())) {
+    for (const auto& group : listing.body.value("unregistered", nlohmann::json::array())) {
+      stored.insert(cell(group.at("name")));
+    }
+    for (const auto& group : listing.body.at("groups")) running.insert(cell(group.at("name")));
+  }
+  std::set<std::string> owners;
+  for (const auto& name : stored) {
+    if (!running.contains(name)) owners.insert(name.substr(0, name.find(':')));
+  }
+  for (const auto& name : ignored) owners.erase(name);
+  if (owners.empty()) return {};
+  std::string names;
+  for (const auto& name : owners) names.append(names.empty() ? "" : ",").append(name);
+  return raft::unexpected<failure>(
+      {exit_refused, "no node runs " + names +
+                         ", so its stored data is not copied to new nodes. Run its program again, "
+                         "remove it as troupectl doctor describes, or add --ignore " +
+                         names + ". Nothing was changed"});
+}
+
+void add_ignore_option(CLI::App& app, std::vector<std::string>& ignored) {
+  app.add_option("--ignore", ignored, "unregistered apps or groups that may be lost: a,b")
+      ->delimiter(',')
+      ->allow_extra_args(false)
+      ->envname("TROUPE_IGNORE");
 }
 
 std::string problem_line(const shown_problem& problem) {

@@ -42,6 +42,11 @@ std::vector<group_listing> list_groups_at(const session& s,
                                           const std::vector<std::string>& endpoints);
 /// Of registered and unregistered groups, sorted by group and kind.
 std::vector<shown_problem> problems_across(const std::vector<group_listing>& listings);
+/// Fails if an endpoint stores a group that no node runs, unless its name or that of its app or
+/// kind is `ignored`. Nothing copies such a group, so it would be lost with the nodes that have it.
+outcome check_no_unregistered(const session& s, const std::vector<std::string>& ignored);
+/// The option that fills `ignored`.
+void add_ignore_option(CLI::App& app, std::vector<std::string>& ignored);
 /// "suspended: group orders on nodes 1, 2: MESSAGE"
 std::string problem_line(const shown_problem& problem);
 

@@ -22,8 +22,12 @@ inline constexpr std::size_t groups_per_batch = 256;
 /// A group is read again from its start, on another node, if a part of it cannot be fetched.
 inline constexpr int group_reads_max = 3;
 
+/// Added to the name of a backup that may be missing writes, so that it replaces no complete one.
+inline constexpr std::string_view incomplete_ending = ".incomplete";
+
 inline constexpr std::string_view stale_directory_warning =
-    "the directory has no majority, so the newest groups of kinds may be missing";
+    "the directory has no majority, so the newest apps and groups of kinds may be missing";
+inline constexpr std::string_view no_replica_warning = "no running node has any of its data";
 
 /// How long a batch waits for the leaders of its groups. After one has waited in vain, the others
 /// wait only for an election, or a lasting fault would cost the whole `timeout` for each.

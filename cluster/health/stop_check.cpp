@@ -185,6 +185,29 @@ class group_quorum {
   std::vector<const replica_report*> replicas_;
 };
 
+/// Nothing copies a group that no node runs, so each replaced disk takes one replica for good. A
+/// group that still runs somewhere is no obstacle, or a rollout could not be taken back.
+void add_unregistered(const cluster_picture& cluster, const node_set& candidates,
+                      const std::set<std::string>& ignored, std::vector<stop_obstacle>& out) {
+  auto passed = ignored;
+  for (const auto id : candidates) {
+    const auto* node = cluster.find(id);
+    if (node == nullptr) continue;
+    for (const auto& [name, stored] : node->unregistered) {
+      const auto& owner = stored.app.empty() ? name : stored.app;
+      const auto runs = [&group = name](const node_report* other) {
+        return other->replicas.contains(group);
+      };
+      if (std::ranges::any_of(cluster.nodes(), runs) || !passed.insert(owner).second) continue;
+      out.push_back({owner, id, "unregistered",
+                     node_name(id) +
+                         " stores it, but no node runs it, so a new disk would not get a copy. "
+                         "Remove it, or add --ignore " +
+                         owner});
+    }
+  }
+}
+
 }  // namespace
 
 std::optional<stop_verdict> check_stop(const survey& seen, node_id node,
@@ -211,6 +234,7 @@ std::optional<stop_verdict> check_stop(const survey& seen, node_id node,
       break;
     }
   }
+  add_unregistered(cluster, candidates, ignored, result.obstacles);
   // Only the nodes that are already too new may restart, so that they can go back.
   for (const auto& [app, runs] : find_unsupported_runs(cluster)) {
     for (const auto id : candidates) {

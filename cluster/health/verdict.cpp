@@ -4,6 +4,7 @@
 #include <array>
 
 #include "cluster/health/checks.hpp"
+#include "raft/rescue.hpp"
 
 namespace troupe::health {
 namespace {
@@ -122,10 +123,34 @@ void check_links(const cluster_picture& cluster, findings& out) {
 
 // ---- what is not known -------------------------------------------------------------------------
 
-void check_endpoints(const survey& seen, findings& out) {
+/// Whether a rescue has removed nodes, and none of the groups has `id` as a member now. If `id` is
+/// none, whether any node may be such a one.
+bool may_be_given_up(const cluster_picture& cluster, node_id id = {}) {
+  bool was_rescued = false;
+  for (const auto* node : cluster.nodes()) {
+    for (const auto& [name, replica] : node->replicas) {
+      if (!id.is_none() && replica.peers.contains(id)) return false;
+      was_rescued = was_rescued || replica.term.value() >= raft::rescue_term_leap;
+    }
+  }
+  const auto* placed = lookup(cluster.placement().nodes, id);
+  return was_rescued && (placed == nullptr || placed->is_draining);
+}
+
+/// Given-up nodes that run with their data can be a second cluster, so no remedy starts one.
+std::string advice_on_given_up() {
+  return std::string("if a rescue gave that node up, it must not run with its data again. ") +
+         "To replace it, " + restart_empty + ", and add it as in docs/how-to/recover.md";
+}
+
+void check_endpoints(const survey& seen, const cluster_picture& cluster, findings& out) {
   for (const auto& why : seen.unanswered) {
+    // A member that is down has a finding of its own, which says to start it.
     out.push_back({kind_named("endpoint"), why,
-                   remedy("correct --endpoints, or run on that machine: systemctl start troupe")});
+                   remedy(may_be_given_up(cluster)
+                              ? "correct --endpoints; " + advice_on_given_up()
+                              : "correct --endpoints, or run on that machine: systemctl start "
+                                "troupe")});
   }
   for (const auto& [host, why] : seen.unresolved) {
     out.push_back({kind_named("unresolved_name"),
@@ -150,7 +175,9 @@ void check_coverage(const survey& seen, const cluster_picture& cluster, findings
     remedy fix;
     fix.ctl("it is running; add its HTTP address to TROUPE_ENDPOINTS, and ask it directly: ",
             {"doctor"});
-    if (node.state == node_state::unknown) {
+    if (node.state == node_state::unknown && may_be_given_up(cluster, id)) {
+      fix = remedy("no group has it as a member; " + advice_on_given_up());
+    } else if (node.state == node_state::unknown) {
       fix = remedy().offer("start " + node_name(id), {action::start_node, id});
       fix.offer("; if it is running, check the network", {action::fix_network, id});
     }
@@ -236,7 +263,7 @@ std::string_view verdict::status() const {
 verdict diagnose(const survey& seen) {
   const cluster_picture cluster(seen);
   findings out;
-  check_endpoints(seen, out);
+  check_endpoints(seen, cluster, out);
   check_settings(seen, out);
   check_membership(seen, cluster, out);
   check_coverage(seen, cluster, out);

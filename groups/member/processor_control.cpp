@@ -120,7 +120,15 @@ void processor_control::set_aside(control_request&& r) {
   const auto entry = replica_.node.groups->find(replica_.spec.id);
   // A shard that was stuck during an upgrade has not applied the new level.
   const auto level = std::max(agreement_.level(), replica_.facts().nodes->agreed());
-  if (!entry || !replica_.spec.gate || !replica_.spec.gate->sees_skipped_commands()) {
+  const bool has_actors = replica_.spec.gate && replica_.spec.gate->sees_skipped_commands();
+  if (r.wanted.kind == control_kind::skip) {
+    const actors::entry_id skipped{raft::log_index{r.wanted.number}, r.wanted.term};
+    // Below that level, the replicas cannot be asked to halt.
+    if (!entry || !supports(level, codec::feature::set_aside) ||
+        replica_.monitor->facts().to_skip.contains(skipped)) {
+      return commit(std::move(r));
+    }
+  } else if (!entry || !has_actors) {
     return r.done->fail(error_code::refused, "group '" + replica_.spec.name + "' has no actors");
   }
   if (!supports(level, codec::feature::set_aside)) {
@@ -129,14 +137,15 @@ void processor_control::set_aside(control_request&& r) {
   }
   // A decision lets replicas continue, so the replies of an overlapping round would be outdated.
   if (!halt_round_.expired()) {
-    return r.done->fail(error_code::overloaded,
-                        "group '" + replica_.spec.name + "': another set-aside is in progress");
+    return r.done->fail(error_code::overloaded, "group '" + replica_.spec.name +
+                                                    "': another skip or set-aside is in progress");
   }
   auto term = std::make_shared<const raft::term>(replica_.core->soft().term);
   halt_round_ = term;
   const actors::entry_id at{raft::log_index{r.wanted.number}, r.wanted.term};
-  halt_round round{r.wanted, replica_.facts().self, replica_.core->soft().term,
-                   replica_.monitor->facts().to_set_aside.contains(at)};
+  const bool is_repeated = r.wanted.kind == control_kind::set_aside &&
+                           replica_.monitor->facts().to_set_aside.contains(at);
+  halt_round round{r.wanted, replica_.facts().self, replica_.core->soft().term, is_repeated};
   for (const auto node : replica_.core->peers().members()) round.replies[node] = std::nullopt;
   round.replies[round.leader] = halt(r.wanted);
   run_set_aside(std::move(round), entry, replica_.node.links,
@@ -159,7 +168,9 @@ bool processor_control::carry_out(control_request&& r) {
                  "node " + to_string(target) + " is not a member of group '" + group + "'");
   } else if (target == replica_.facts().self) {
     if (is_keep) return keep_replica(*r.done);
-    const bool is_undecided = r.wanted.kind == control_kind::set_aside && r.wanted.handlers.empty();
+    const bool passes_entry =
+        r.wanted.kind == control_kind::set_aside || r.wanted.kind == control_kind::skip;
+    const bool is_undecided = passes_entry && r.wanted.handlers.empty();
     is_undecided ? set_aside(std::move(r)) : commit(std::move(r));
   } else if (target.is_none() || !r.may_forward) {
     r.done->fail(error_code::no_leader, "group '" + group + "' has no leader");
@@ -195,7 +206,8 @@ void processor_control::commit(control_request&& r) {
     return reject("its processor is not troupe::timed. For an app, use troupectl app reset-time");
   }
   const actors::entry_id entry{raft::log_index{wanted.number}, wanted.term};
-  if (wanted.kind == control_kind::skip) {
+  const bool follows_halt = !wanted.handlers.empty();
+  if (wanted.kind == control_kind::skip && !follows_halt) {
     const auto facts = replica_.monitor->facts();
     if (facts.to_skip.contains(entry)) return r.done->answer(response{});
     // The advice is up to two watch intervals old, but this replica's status is shown at once.
@@ -208,8 +220,7 @@ void processor_control::commit(control_request&& r) {
     }
   }
   if (const auto asked_in = halt_round_.lock();
-      wanted.kind == control_kind::set_aside &&
-      (!asked_in || *asked_in != replica_.core->soft().term)) {
+      follows_halt && (!asked_in || *asked_in != replica_.core->soft().term)) {
     // Another leader may have acknowledged writes since the replicas replied.
     return r.done->fail(error_code::no_leader,
                         "group '" + replica_.spec.name + "' had an election");

@@ -53,7 +53,7 @@ void carry_out_decision(const halt_round& round, const std::shared_ptr<group_ent
     why.message = "group '" + entry->name() + "': " + why.message;
     return done(raft::unexpected(std::move(why)));
   }
-  if (decided->kind == control_kind::set_aside) {
+  if (decided->kind == round.wanted.kind) {
     return send_control(entry, *decided, false, std::move(done));
   }
   follow_decision(*entry->monitor(), *decided);
@@ -82,6 +82,7 @@ raft::expected<codec::control, error> decide_set_aside(const halt_round& round) 
     return found == round.replies.end() ? raft::node_id{} : found->first;
   };
   auto decided = round.wanted;
+  const bool is_skip = decided.kind == control_kind::skip;
   const auto entry = "entry " + std::to_string(decided.number);
   if (node_with(halt_outcome::halted).is_none() && round.is_repeated) {
     decided.kind = control_kind::rebuild;  // of no replica
@@ -89,7 +90,8 @@ raft::expected<codec::control, error> decide_set_aside(const halt_round& round) 
   }
   if (node_with(halt_outcome::halted).is_none()) {
     return reject(
-        "no replica is stuck or suspended in a handler of " +
+        (is_skip ? "no replica is suspended at "
+                 : "no replica is stuck or suspended in a handler of ") +
         (decided.number == 0 ? "a query" : entry + " of term " + to_string(decided.term)) +
         ". See troupectl doctor");
   }
@@ -105,7 +107,8 @@ raft::expected<codec::control, error> decide_set_aside(const halt_round& round) 
   for (const auto& [node, reply] : round.replies) {
     if (reply && reply->outcome == halt_outcome::halted) {
       const bool is_new = std::ranges::count(decided.handlers, reply->handler) == 0;
-      if (is_new && !reply->handler.actor.empty()) decided.handlers.push_back(reply->handler);
+      const bool counts = is_skip || !reply->handler.actor.empty();
+      if (is_new && counts) decided.handlers.push_back(reply->handler);
       continue;
     }
     // Only a leader acknowledges writes, and a term has one leader.
@@ -113,7 +116,7 @@ raft::expected<codec::control, error> decide_set_aside(const halt_round& round) 
     if (decided.number == 0 || !may_have_led || decided.is_forced) continue;
     return reject("node " + to_string(node) +
                   (reply ? " has not stopped at " + entry : " does not respond") +
-                  ", and may have acknowledged writes that depend on the handler. Repeat the "
+                  ", and may have acknowledged writes that depend on the entry. Repeat the "
                   "command when it runs and has caught up. If it is permanently lost, or is "
                   "stopped at an earlier entry, add --force");
   }

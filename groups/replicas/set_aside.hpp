@@ -1,5 +1,6 @@
-// set_aside: how a leader ends the fault of one actor's handler. It asks every replica to halt at
-// the entry, and decides from their replies. Independent of actors' data.
+// set_aside: how a leader gets past a faulty entry, by setting an actor aside or by skipping it. It
+// asks every replica to halt at the entry, and decides from their replies. Independent of actors'
+// data.
 //
 // A replica that has halted cannot complete the entry later, so no write can be acknowledged
 // between the replies and the decision. Reports could not guarantee that, because they may be old.
@@ -23,7 +24,7 @@ namespace troupe::groups {
 class group_entry;
 
 struct halt_round {
-  codec::control wanted;  ///< of kind set_aside, without actors
+  codec::control wanted;  ///< of kind set_aside or skip, without handlers
   raft::node_id leader;
   raft::term term;           ///< the leader's
   bool is_repeated = false;  ///< an actor has already been set aside at this entry
@@ -31,7 +32,8 @@ struct halt_round {
   std::map<raft::node_id, std::optional<codec::halt_reply>> replies{};
 };
 
-/// A control of kind set_aside, rebuild or reject_queries. Error: refused.
+/// A control of the wanted kind with at least one handler, or of kind rebuild or reject_queries.
+/// The handler of a skip is empty if no actor's has failed. Error: refused.
 raft::expected<codec::control, error> decide_set_aside(const halt_round& round);
 
 /// Asks the members that have no reply in `round` yet, and carries out the decision.

@@ -2,6 +2,7 @@
 
 #include "backup/backup_exports.hpp"
 #include "backup/backup_services.hpp"
+#include "backup/rules/saved_layouts.hpp"
 #include "durable/trace_link.hpp"
 #include "http/admin/control_routes.hpp"
 #include "http/admin/erasure_routes.hpp"
@@ -77,7 +78,7 @@ std::optional<wanted_restore> read_wanted(std::string_view body) {
       wanted.apps.push_back({app.at("name").get<std::string>(),
                              app.at("shards").get<std::uint32_t>(),
                              app.at("version").get<std::uint32_t>(), app.value("workers", false)});
-      wanted.apps.back().has_zones = app.value("has_zones", false);
+      groups::read_layout(app, wanted.apps.back());
     }
   } catch (const nlohmann::json::exception&) {
     return std::nullopt;

@@ -23,11 +23,9 @@ struct control_route {
   const char* form;  ///< of the body, for the error
 };
 
-constexpr std::array<control_route, 3> control_route_table{{
+constexpr std::array<control_route, 2> control_route_table{{
     {"/admin/v1/groups/{group}/pin", codec::control_kind::pin, "version", 0, UINT32_MAX,
      R"({"version":N}, with 0 to remove the pin)"},
-    {"/admin/v1/groups/{group}/skip", codec::control_kind::skip, "index", 1, UINT64_MAX,
-     R"({"index":N,"term":N})"},
     {"/admin/v1/groups/{group}/keep", codec::control_kind::keep, "node", 1, UINT64_MAX,
      R"({"node":N})"},
 }};
@@ -47,16 +45,17 @@ std::optional<codec::control> control_in(std::string_view body, const control_ro
                         raft::term{needs_term ? read["term"].get<std::uint64_t>() : 0}};
 }
 
-/// Without an index and a term it is for a query.
-std::optional<codec::control> set_aside_in(std::string_view body) {
+/// A skip or a set_aside. The latter is for a query if it has no index and no term.
+std::optional<codec::control> entry_control_in(std::string_view body, codec::control_kind kind) {
   auto read = parse_json(body);
   if (!read.is_object()) return std::nullopt;
   const auto force = read.value("force", decltype(read)(false));
   read.erase("force");
   constexpr control_route route{"", codec::control_kind::skip, "index", 1, UINT64_MAX, ""};
-  auto wanted = read.empty() ? codec::control{} : control_in(read.dump(), route);
+  const bool is_for_query = read.empty() && kind == codec::control_kind::set_aside;
+  auto wanted = is_for_query ? codec::control{} : control_in(read.dump(), route);
   if (!wanted || !force.is_boolean()) return std::nullopt;
-  wanted->kind = codec::control_kind::set_aside;
+  wanted->kind = kind;
   wanted->is_forced = force.get<bool>();
   return wanted;
 }
@@ -140,9 +139,18 @@ void add_control_routes(router& routes, const std::shared_ptr<node>& running) {
                const codec::control wanted{codec::control_kind::reset_time};
                pass_on_control(call, *running, group, wanted, "");
              });
+  routes.add("POST", "/admin/v1/groups/{group}/skip",
+             [running](const exchange_ptr& call, const std::string& group) {
+               const auto wanted =
+                   entry_control_in(call->request().body, codec::control_kind::skip);
+               pass_on_control(call, *running, group, wanted,
+                               R"({"index":N,"term":N}, optionally with "force":true)");
+             });
   routes.add("POST", "/admin/v1/groups/{group}/set-aside",
              [running](const exchange_ptr& call, const std::string& group) {
-               pass_on_control(call, *running, group, set_aside_in(call->request().body),
+               const auto wanted =
+                   entry_control_in(call->request().body, codec::control_kind::set_aside);
+               pass_on_control(call, *running, group, wanted,
                                R"({"index":N,"term":N} or {}, optionally with "force":true)");
              });
 }

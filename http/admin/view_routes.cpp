@@ -1,6 +1,7 @@
 #include "http/admin/view_routes.hpp"
 
 #include "backup/app_views.hpp"
+#include "backup/rules/saved_layouts.hpp"
 #include "codec/base64.hpp"
 #include "http/admin/blocking_route.hpp"
 #include "http/admin/group_batch.hpp"
@@ -15,7 +16,7 @@ response list_shard_counts(const durable::app_views& views) {
   for (const auto& app : views.apps()) {
     if (app.is_kind()) {
       body["kinds"][app.name] = {{"version", app.version}};
-      if (app.has_zones) body["kinds"][app.name]["has_zones"] = true;
+      body["kinds"][app.name].update(nlohmann::ordered_json(groups::describe_layout(app)));
       continue;
     }
     body["apps"][app.name] = app.shard_count;
@@ -30,7 +31,14 @@ response describe_view(const raft::expected<durable::app_view, error>& view) {
                       {"nodes", groups::json_of(view->holders)},
                       {"version", view->version},
                       {"registered", view->is_registered},
-                      {"held_ms", view->held.count()}});
+                      {"held_ms", view->held.count()},
+                      {"warning", view->warning}});
+}
+
+response pin_app(durable::app_views& views, const blocking_request& r) {
+  parameters query;
+  const bool is_best = query.add_form(r.query) && query.find("replicas") == "best";
+  return describe_view(is_best ? views.pin_best_replicas(r.captured) : views.pin(r.captured));
 }
 
 /// A group's outcome is not an error of the request.
@@ -84,9 +92,8 @@ void add_view_routes(router& routes, const std::shared_ptr<durable::app_views>& 
   routes.add("GET", "/admin/v1/shard-counts", [views](const exchange_ptr& call, const auto&) {
     call->respond(list_shard_counts(*views));
   });
-  routes.add("POST", "/admin/v1/apps/{app}/views", blocking_route(work, [views](const auto& r) {
-               return describe_view(views->pin(r.captured));
-             }));
+  routes.add("POST", "/admin/v1/apps/{app}/views",
+             blocking_route(work, [views](const auto& r) { return pin_app(*views, r); }));
   routes.add("POST", "/admin/v1/groups/{group}/views", blocking_route(work, [views](const auto& r) {
                return describe_view(views->pin_group(r.captured));
              }));

@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 
 #include "cluster/placement/wording.hpp"
+#include "codec/backup_format.hpp"
 #include "http/placement/placement_description.hpp"
 #include "http/placement/placement_metrics.hpp"
 #include "http/wire/json_answer.hpp"
@@ -257,6 +259,41 @@ handler membership_change(const source_ptr& from, const placement_source::node_c
   };
 }
 
+/// A stored group, app or kind that no node runs and that the query does not ignore; else empty.
+std::string unregistered_owner(const placement_source& from, const parameters& query) {
+  std::set<std::string> owners;
+  for (const auto& group : from.unregistered()) owners.emplace(codec::app_of_shard(group));
+  for (const auto& [name, value] : query.all()) {
+    if (name == "ignore") owners.erase(value);
+  }
+  from.directory->read([&](const placement::directory& state) {
+    std::erase_if(owners, [&](const std::string& owner) {
+      const auto* const app = placement::lookup(state.apps, owner);
+      return std::ranges::any_of(state.nodes, [&](const auto& node) {
+        return app ? node.second.has_app(*app) : node.second.description.supported.contains(owner);
+      });
+    });
+  });
+  return owners.empty() ? std::string() : *owners.begin();
+}
+
+/// Nothing copies an unregistered group, so it would be lost with the nodes that have it.
+handler node_removal(const source_ptr& from, const placement_source::node_change& change) {
+  return [from, next = membership_change(from, change)](const exchange_ptr& call,
+                                                        const std::string& id) {
+    parameters query;
+    if (!query.add_form(call->request().query)) {
+      return call->respond(invalid_argument("query: has a malformed percent-encoding"));
+    }
+    const bool can_tell = from->directory && from->unregistered;
+    const auto owner = can_tell ? unregistered_owner(*from, query) : std::string();
+    if (owner.empty()) return next(call, id);
+    const auto why = "no node runs " + owner +
+                     ", so its stored data is not copied to new nodes: remove it, or add ?ignore=";
+    call->respond(answer_of({error_code::refused, why + owner, {}}));
+  };
+}
+
 void show_cluster_members(const source_ptr& from, const exchange_ptr& call) {
   if (!require_directory(*from, call)) return;
   from->directory->catch_up([from, call](const error& why) {
@@ -280,8 +317,8 @@ void add_placement_routes(router& routes, const source_ptr& from) {
   });
   routes.add("GET", "/admin/v1/nodes/{id}/drain", drain_check(from));
   routes.add("PUT", "/admin/v1/nodes/{id}", membership_change(from, from->add_node));
-  routes.add("DELETE", "/admin/v1/nodes/{id}", membership_change(from, from->remove_node));
-  routes.add("POST", "/admin/v1/nodes/{id}/replace", membership_change(from, from->replace_node));
+  routes.add("DELETE", "/admin/v1/nodes/{id}", node_removal(from, from->remove_node));
+  routes.add("POST", "/admin/v1/nodes/{id}/replace", node_removal(from, from->replace_node));
 
   const auto add = [&](const char* method, const char* path, command_maker make) {
     routes.add(method, path, directory_change(from, make));

@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "cluster/directory/cluster_directory.hpp"
 #include "cluster/placement/planner/reports.hpp"
@@ -28,6 +29,8 @@ struct placement_source {
   node_change add_node;
   node_change remove_node;
   node_change replace_node;
+  /// The groups that this node stores without a processor. May be null.
+  std::function<std::vector<std::string>()> unregistered;
 };
 
 extension placement_extension(placement_source from);

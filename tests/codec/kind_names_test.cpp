@@ -52,7 +52,7 @@ TEST_CASE("a list names the first groups of each kind, and counts the others") {
              Catch::StartsWith("kv, t:0, ") && Catch::EndsWith("t:15, u:1, 84 more of t"));
 }
 
-TEST_CASE("only a backup with a kind has format 4, and only it may have such groups") {
+TEST_CASE("only a backup with a kind has format 4 or 5, and only it may have such groups") {
   const auto read = [](const backup_head& head) {
     auto bytes = backup_writer().begin(head);
     return backup_reader([&bytes](std::size_t count) {
@@ -70,6 +70,15 @@ TEST_CASE("only a backup with a kind has format 4, and only it may have such gro
   CHECK_FALSE(selects(head, "tenant:a", "tenant:a.b"));
   head.apps.front().has_zones = true;
   CHECK(read(head).value() == head);
+  head.apps.front().layout = {5, {"a", "bc"}, true};
+  const auto bytes = backup_writer().begin(head);
+  CHECK(bytes.at(11) == 5);
+  // The kind's flags, its layout and the level, before the checksum.
+  const std::string end("\2\0\0\0\5\1\0\0\0\2\0\0\0\1a\0\0\0\2bc\0\0\0\6", 25);
+  CHECK(bytes.substr(bytes.size() - 8 - end.size(), end.size()) == end);
+  CHECK(read(head).value() == head);
+  head.apps.front().layout.zones.resize(layout_zones_max + 1);
+  CHECK_FALSE(read(head));
   head.apps.clear();
   CHECK(backup_writer().begin(head).at(11) == 3);
   CHECK_FALSE(read(head));

@@ -16,6 +16,11 @@ TEST_CASE("a control has fixed bytes, and an unknown kind or an oversized versio
   CHECK(samples::to_hex(codec::encode_control(skip.wanted)) == "93030702");
   CHECK(samples::to_hex(codec::encode_group_control(skip)) == "920993030702");
   CHECK(*codec::decode_group_control(codec::encode_group_control(skip)) == skip);
+  auto forced = skip;
+  forced.wanted.is_forced = true;
+  CHECK(samples::to_hex(codec::encode_group_control(forced)) == "9209930b070290c3");
+  CHECK(*codec::decode_group_control(codec::encode_group_control(forced)) == forced);
+  CHECK(codec::encode_control(forced.wanted) == codec::encode_control(skip.wanted));
   const auto whole = codec::encode_control(skip.wanted);
   CHECK_FALSE(codec::decode_control(whole + '\1'));
   CHECK_FALSE(codec::decode_control(whole.substr(0, 3)));

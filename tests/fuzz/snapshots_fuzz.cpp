@@ -54,7 +54,7 @@ void check_backup_head(std::string_view body) {
   std::string sum(sizeof(std::uint64_t), '\0');
   codec::store_big_endian(codec::checksum64(sum, frame), sum.data());
   frame += sum;
-  for (const char format : {'\2', '\3'}) {
+  for (const char format : {'\2', '\3', '\4', '\5'}) {
     const auto head = read_backup_head("TROUPEBK" + std::string{0, 0, 0, format} + frame);
     if (!head) continue;
     const auto again = read_backup_head(codec::backup_writer().begin(*head));

@@ -57,4 +57,14 @@ TEST_CASE("nothing is set aside unless a replica has halted in a handler") {
   CHECK_FALSE(groups::decide_set_aside(round_of(2, {halt_reply{halt_outcome::halted}})));
 }
 
+TEST_CASE("a skip needs no handler, and otherwise has the checks of a set-aside") {
+  auto round = round_of(3, {halt_reply{halt_outcome::halted}, std::nullopt});
+  round.wanted.kind = control_kind::skip;
+  CHECK_FALSE(groups::decide_set_aside(round));
+  round.wanted.is_forced = true;
+  CHECK(groups::decide_set_aside(round).value().kind == control_kind::skip);
+  round.replies[raft::node_id{2}] = halt_reply{halt_outcome::applied};
+  CHECK(groups::decide_set_aside(round).value().kind == control_kind::rebuild);
+}
+
 }  // namespace set_aside_test

@@ -13,8 +13,12 @@ struct backup_path {
   backup_path() = default;
   backup_path(const backup_path&) = delete;
   backup_path& operator=(const backup_path&) = delete;
-  ~backup_path() { std::filesystem::remove(path); }
+  ~backup_path() {
+    std::filesystem::remove(path);
+    std::filesystem::remove(incomplete_path);
+  }
   const std::string path = "/tmp/troupe-recovery-" + std::to_string(getpid()) + ".backup";
+  const std::string incomplete_path = path + ".incomplete";
 };
 
 void fill(tenant_cluster& c) {
@@ -102,9 +106,10 @@ TEST_CASE("the last node of three saves what it has, and says that writes may be
     const auto saved = back_up(from.at(1), file.path, 2s);
     CHECK(saved.code == error_code::refused);
     CHECK_THAT(saved.message, Catch::Contains("4 of them with a warning"));
+    CHECK_FALSE(std::filesystem::exists(file.path));
   }
   tenant_cluster to(1);
-  REQUIRE(restore(to.at(1), file.path).message == "");
+  REQUIRE(restore(to.at(1), file.incomplete_path).message == "");
   CHECK(sums(to) == "1203");
 }
 

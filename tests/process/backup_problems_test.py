@@ -1,5 +1,6 @@
 """Backups of a cluster in which a processor is faulty."""
 
+import json
 import pathlib
 import unittest
 
@@ -25,18 +26,20 @@ class BackupProblemsTest(unittest.TestCase):
         wait_until(lambda: node.group(KV)["role"] == "leader", f"a leader of {KV}")
         self.assertIn(f"suspended: group {GROUP}".encode(), ctl(node.http_address, "status").stdout)
         file = pathlib.Path(node.directory) / "backup"
-        saved = ctl_json(node.http_address, "backup", file)
+        done = ctl(node.http_address, "--output", "json", "backup", file)
+        self.assertEqual(done.returncode, 3, done.stderr)
+        saved = json.loads(done.stdout)
         self.assertEqual(saved["incomplete"], [GROUP])
         self.assertLessEqual({GROUP, KV}, {group["group"] for group in saved["groups"]})
 
         series = pathlib.Path(node.directory) / "series"
         for _ in range(2):
-            self.assertEqual(ctl(node.http_address, "backup", series, "--keep", "1").returncode, 1)
-        self.assertEqual(len(list(series.glob("*.backup"))), 2, "nothing is deleted")
+            self.assertEqual(ctl(node.http_address, "backup", series, "--keep", "1").returncode, 3)
+        self.assertEqual([path.suffix for path in series.glob("0*")], [".incomplete"])
         self.assertTrue((series / "FAILED").exists())
 
         new = self.start()
-        ctl_json(new.http_address, "restore", file)
+        ctl_json(new.http_address, "restore", saved["file"])
         self.assertEqual(read(new), "1")
 
 

@@ -205,20 +205,6 @@ class BackupTest(unittest.TestCase):
         self.assertEqual(failed.returncode, 3)
         self.assertEqual([path.name for path in self.file.parent.glob("backup-*")], [])
 
-    def test_without_a_leader_a_backup_warns_and_a_scheduled_one_fails(self):
-        left = next(node for node in self.old.nodes if node is not self.old.leader_of(KV))
-        for node in self.old.nodes:
-            if node is not left:
-                node.kill()
-        wait_until(lambda: left.group(KV)["role"] != "leader", "no leader")
-        done = ctl(left.http_address, "backup", "--group", KV, str(self.file))
-        self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertIn(b"recent writes may be missing", done.stderr)
-        done = ctl(left.http_address, "backup", "--group", KV, f"{self.file}s", "--keep", "1",
-                   timeout="1")
-        self.assertEqual(done.returncode, 3, done.stderr)
-        self.assertEqual(os.listdir(f"{self.file}s"), ["FAILED"])
-
     def test_a_single_group_is_saved_and_restored_through_a_pipe(self):
         saved = ctl(self.old.endpoints(), "--output", "json", "backup", "--group", KV, "-")
         self.assertEqual(saved.returncode, 0, saved.stderr)

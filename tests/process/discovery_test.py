@@ -18,6 +18,7 @@ from tls_files import secure
 from waiting import wait_until
 
 ADDRESSES = "/nacos/v1/core/cluster/simple/nodes"
+OLD_LEVEL = ("--level-max", "6")
 
 
 def await_announcements(cluster):
@@ -28,12 +29,12 @@ def await_announcements(cluster):
 
 class DiscoveryTest(unittest.TestCase):
     def back_up(self, cluster, endpoints, *options, **how):
-        """A backup with --keep fails unless it reaches every group's leader."""
+        """With OLD_LEVEL, a backup fails unless it reaches every group's leader."""
         return ctl(endpoints, *options, "backup", pathlib.Path(cluster.directory) / "series",
                    "--keep", "1", "--group", KV, **how)
 
-    def begin(self, size=3, server=None):
-        cluster = self.enterContext(Cluster(size))
+    def begin(self, size=3, server=None, flags=()):
+        cluster = self.enterContext(Cluster(size, flags))
         for node in cluster.nodes:
             node.program = server
         cluster.start()
@@ -46,14 +47,15 @@ class DiscoveryTest(unittest.TestCase):
 
     def test_a_backup_finds_the_leader_also_of_the_previous_release(self):
         for server in (None, *released_servers(self, "642b8d90")):
-            cluster = self.begin(server=server)
+            cluster = self.begin(server=server, flags=() if server else OLD_LEVEL)
             done = self.back_up(cluster, self.follower_in(cluster).http_address)
             self.assertEqual(done.returncode, 0, done.stderr)
             cluster.kill_all()
 
     @mock.patch.dict(os.environ, TROUPE_PASSWORD="open sesame")
     def test_a_backup_finds_the_leader_with_tls_and_accounts(self):
-        cluster = self.enterContext(Cluster(3, (*AUTH, "--auth-token-key", "abcd" * 16)))
+        cluster = self.enterContext(
+            Cluster(3, (*AUTH, "--auth-token-key", "abcd" * 16, *OLD_LEVEL)))
         trust = ("--tls-authority", secure(cluster).file)
         cluster.start()
         self.assertEqual(ctl(cluster.endpoints(), *trust, "user", "first-admin").returncode, 0)
@@ -63,7 +65,7 @@ class DiscoveryTest(unittest.TestCase):
                                             timeout="2").returncode == 0, "a backup")
 
     def test_behind_port_forwards_only_the_given_endpoints_are_used(self):
-        cluster = self.begin()
+        cluster = self.begin(flags=OLD_LEVEL)
         forwards = {node: self.enterContext(port_forward(node)) for node in cluster.nodes}
         done = self.back_up(cluster, forwards[self.follower_in(cluster)], timeout="1")
         self.assertIn(b"no endpoint is its leader", done.stderr)

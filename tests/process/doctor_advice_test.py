@@ -103,6 +103,15 @@ class DoctorAdviceTest(unittest.TestCase):
         for node in self.cluster.running():
             self.assertEqual(self.ctl("kv", "get", "key", at=node).strip(), "kept")
 
+    def test_the_nodes_that_a_rescue_gave_up_are_to_be_replaced_and_not_started(self):
+        _, *lost = self.begin(3)
+        for node in lost:
+            node.kill()
+        self.ctl("rescue", "--yes")
+        done = ctl(self.cluster.endpoints(), "doctor")
+        self.assertEqual(done.stdout.count(b"To replace it"), 2, done.stdout)
+        self.assertNotIn(b"systemctl start", done.stdout)
+
     def test_nodes_started_without_join_then_half_added_then_removed(self):
         self.begin(1)
         second, third = self.cluster.add_node(), self.cluster.add_node()

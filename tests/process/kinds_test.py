@@ -47,6 +47,52 @@ class KindsCase(unittest.TestCase):
         return path, self.ctl(cluster, "backup", path, *more)
 
 
+class SavedLayoutTest(KindsCase):
+    def start_in(self, zones):
+        cluster = self.enterContext(Cluster(len(zones)))
+        for node, zone in zip(cluster.nodes, zones):
+            node.program, node.flags = program("tenants"), [*node.flags, "--zone", zone]
+        cluster.start()
+        self.ctl(cluster, "placement", "enable")
+        return cluster
+
+    def layout_in(self, cluster):
+        kinds = cluster.nodes[0].get_json("/admin/v1/shard-counts")["kinds"]
+        return kinds["tenant"].get("placement")
+
+    def test_a_restore_brings_back_a_kinds_replicas_and_zones_or_says_why_not(self):
+        old = self.start_in("abc")
+        names = self.fill(old, 1)
+        place = ("placement", "kind", "tenant")
+        self.ctl(old, *place, "--replicas", "3", "--one-per-zone")
+        anywhere = pathlib.Path(self.back_up(old)[0]).rename(f"{old.directory}/anywhere")
+        self.ctl(old, *place, "--replicas", "3", "--one-per-zone", "--zones", "a,b,c")
+        in_zones, _ = self.back_up(old)
+        saved = {"replicas": 3, "zones": ["a", "b", "c"], "one_per_zone": True}
+
+        # A copy of one tenant must not move the others.
+        self.ctl(old, *place, "--reset")
+        self.ctl(old, "restore", anywhere, "--group", names[0], "--as", "tenant:copy")
+        self.assertIsNone(self.layout_in(old))
+        self.ctl(old, "group", "remove", "tenant:copy")
+        self.ctl(old, "restore", in_zones, "--group", "tenant", "--replace")
+        self.assertEqual(self.layout_in(old), saved)
+        old.kill_all()
+
+        new = self.start_in("xyz")
+        self.assertIn("placement kind tenant --zones", self.ctl(new, "restore", in_zones, code=1))
+        self.ctl(new, *place, "--zones", "x,y,z")
+        self.ctl(new, "restore", in_zones)
+        self.assertEqual(self.layout_in(new), {**saved, "zones": ["x", "y", "z"]})
+        new.kill_all()
+
+        small = self.start(1)
+        done = ctl(small.endpoints(), "restore", anywhere)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn(b"placement kind tenant --replicas 3 --one-per-zone", done.stderr)
+        self.assert_filled(small, names)
+
+
 class RoutesTest(KindsCase):
     def test_groups_are_created_listed_and_removed(self):
         node = self.start(1).nodes[0]

@@ -201,9 +201,9 @@ class ZonesTest(LeasesCase):
         cluster.kill_all()
 
         new = self.start_placed()
-        self.assertIn("placement kind locks --zones", self.ctl(new, "restore", path, code=1))
-        self.ctl(new, "placement", "kind", "locks", "--zones", "eu")
         self.ctl(new, "restore", path)
+        self.assertIn("kind locks: 3 replicas per group, only in eu",
+                      self.ctl(new, "placement", "show"))
         self.assertEqual(self.placed(new)["voters"], [1, 2, 3])
 
 

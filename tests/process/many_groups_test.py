@@ -235,7 +235,9 @@ class LostNodes(ManyGroupsCase):
         for node in cluster.nodes[3:]:
             node.kill()
         running = self.endpoints(cluster.running())
-        saved = ctl_json(running, "backup", path, "--group", "tenant")
+        done = ctl(running, "--output", "json", "backup", path, "--group", "tenant")
+        self.assertEqual(done.returncode, 3, done.stderr)
+        saved, path = json.loads(done.stdout), path + ".incomplete"
         self.assertEqual(saved["outcomes"], {"done": 1, "warned": 1, "removed": 0, "failed": 0})
         self.assertEqual(saved["incomplete"], [hit])
 
@@ -248,7 +250,8 @@ class LostNodes(ManyGroupsCase):
         cluster.wait_ready()
         final(cluster.nodes[0], "POST", f"{GROUPS}{fine}/command", "kept")
         final(cluster.nodes[0], "POST", f"{GROUPS}{hit}/command", "to be discarded")
-        self.assertIn("2 groups restored", self.ctl(cluster, "restore", path))
+        self.assertIn("has data already", self.ctl(cluster, "restore", path, code=1))
+        self.ctl(cluster, "restore", path, "--replace", "--group", hit)
         self.assert_notes(cluster.nodes[0], [hit])
         self.assertIn(b"kept", final(cluster.nodes[0], "GET", f"{GROUPS}{fine}/query").body)
 
@@ -267,7 +270,7 @@ class LostNodes(ManyGroupsCase):
         self.assertIn("the directory has no majority", said)
         self.assertIn(f"the backup has all groups except {lost}", said)
         target = self.start(1)
-        self.ctl(target, "restore", str(path), "--group", "tenant")
+        self.ctl(target, "restore", f"{path}.incomplete", "--group", "tenant")
         self.assert_filled(target, [kept])
 
     def test_a_tenant_that_is_rescued_first_does_not_add_the_lost_nodes_again(self):
@@ -437,11 +440,13 @@ class CommandAndLibrary(ManyGroupsCase):
         for lost in (None, cluster.nodes[2]):
             if lost:
                 lost.kill()
-            saved = ctl_json(self.endpoints(cluster.running()), "backup", first)
+            done = ctl(self.endpoints(cluster.running()), "backup", first)
             said = self.by_library(cluster.nodes[0], "backup", other)
-            self.assertEqual(self.contents(first), self.contents(other))
-            self.assertLessEqual({*self.groups, "old"}, dict(self.contents(other)[1]).keys())
-            self.assertEqual(bool(said), "incomplete" in saved, said)
+            self.assertEqual(done.returncode, 3 if said else 0, (said, done.stderr))
+            ending = ".incomplete" if said else ""
+            contents = self.contents(other + ending)
+            self.assertEqual(self.contents(first + ending), contents)
+            self.assertLessEqual({*self.groups, "old"}, dict(contents[1]).keys())
 
     def test_both_rescue_the_same_groups(self):
         for placed in (False, True):

@@ -25,12 +25,13 @@ def all_suspended(nodes):
 
 
 class Crashes(FaultyCase):
-    def skip(self, asked, suspended):
+    def skip(self, asked, suspended, *more):
         at = problem(suspended, "suspended")
         self.reject(asked, "group", "skip", GROUP, "--index", at["index"], "--term", at["term"] + 1)
         wait_until(lambda: problem(suspended, "suspended") and self.cluster.find_leader(GROUP),
                    "a leader")
-        self.succeed(asked, "group", "skip", GROUP, "--index", at["index"], "--term", at["term"])
+        self.succeed(asked, "group", "skip", GROUP, "--index", at["index"], "--term", at["term"],
+                     *more)
 
     def test_every_kind_of_crash_suspends_the_replica_and_a_fixed_program_resumes_it(self):
         for mistake in ("segfault", "abort", "overflow", "exit"):
@@ -81,7 +82,7 @@ class Crashes(FaultyCase):
         self.cluster.start()
         self.assertEqual(call(nodes[2], "add").body, b"2")
 
-    def test_replicas_that_applied_a_skipped_entry_are_rebuilt(self):
+    def test_a_skip_keeps_an_entry_that_a_replica_has_applied(self):
         one, two, three = self.start(faulty=[3])
         self.cluster.transfer(GROUP, one)
         self.assertEqual(call(one, "abort").body, b"1")
@@ -94,11 +95,22 @@ class Crashes(FaultyCase):
         self.assertEqual(call(two, "add").body, b"2")
         one.start()
         self.cluster.wait_ready([one])
-        # The leader accepts the command only once it has received node 3's report.
-        wait_until(lambda: "replica is suspended at entry" in
-                   self.cluster.leader_of(GROUP).log.read_text(), "the report reaches the leader")
         self.skip(one, three)
-        self.wait_healthy("1")
+        self.wait_healthy("2")
+
+    def test_only_a_forced_skip_undoes_a_write_of_a_node_that_is_down(self):
+        one, *faulty = self.start(faulty=[2, 3])
+        self.cluster.transfer(GROUP, one)
+        call(one, "abort")
+        supervise(faulty, lambda: all_suspended(faulty)() and read(one) == "1", "two suspended")
+        one.kill()
+        leader = wait_until(lambda: self.cluster.find_leader(GROUP), "a leader")
+        follower, = (node for node in faulty if node is not leader)
+        at = problem(follower, "suspended")
+        self.reject(follower, "group", "skip", GROUP, "--index", at["index"], "--term", at["term"])
+        self.skip(follower, follower, "--force")
+        one.start()
+        self.wait_healthy("0")
 
     def test_a_cluster_that_crashed_at_level_1_can_skip_after_moving_to_level_2(self):
         nodes = self.start("--level-max", "1", level=1)

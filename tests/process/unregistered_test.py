@@ -1,5 +1,6 @@
 """A processor is removed from the program: its group is reported, backed up and removable."""
 
+import contextlib
 import json
 import pathlib
 import shutil
@@ -62,6 +63,25 @@ class UnregisteredTest(unittest.TestCase):
         self.assertIn(f"node {node.id}:".encode(), done.stderr)
         self.assertEqual(unregistered(cluster.nodes[0]), [GROUP])
 
+    def assert_incomplete(self, endpoints):
+        done = ctl(endpoints, "--output", "json", "backup", self.file)
+        self.assertEqual(done.returncode, 3, done.stderr)
+        self.assertEqual(json.loads(done.stdout)["incomplete"], [GROUP])
+
+    def test_no_node_is_given_up_unless_the_group_is_ignored(self):
+        cluster = self.start_with_writes(3)
+        restart(cluster, cluster.nodes, has_processor=False)
+        for command in "node can-stop 3", "member replace 3", "member remove 3":
+            done = ctl(cluster.endpoints(), *command.split())
+            self.assertEqual(done.returncode, 1, command)
+            self.assertIn(f"--ignore {GROUP}".encode(), done.stdout + done.stderr)
+        ctl_json(cluster.endpoints(), "placement", "enable")
+        with contextlib.closing(cluster.nodes[0].client()) as client:
+            refusal = client.request("POST", "/admin/v1/nodes/3/replace")
+        self.assertIn(f"ignore={GROUP}".encode(), refusal.body)
+        for command in "node can-stop 3 --wait 30s", "member replace 3":
+            ctl_json(cluster.endpoints(), *command.split(), "--ignore", GROUP)
+
     def test_a_group_is_reported_and_removed_only_once_all_nodes_agree(self):
         cluster = self.start_with_writes(3)
         first, _, last = cluster.nodes
@@ -101,8 +121,7 @@ class UnregisteredTest(unittest.TestCase):
         self.assertEqual(saved["unregistered"], [GROUP])
         self.assertNotIn("incomplete", saved)
         with port_forward(cluster.nodes[0]) as only_first:
-            partial = ctl_json(only_first, "backup", f"{self.file}-partial")
-        self.assertEqual(partial["incomplete"], [GROUP])
+            self.assert_incomplete(only_first)
 
         new = self.start(1, has_processor=False)
         for _ in range(2):  # the second run only compares
@@ -151,7 +170,7 @@ class UnregisteredTest(unittest.TestCase):
         shutil.rmtree(node.data / "state")
         (node.directory / "state").rename(node.data / "state")
         restart(cluster, [node], has_processor=False)
-        self.assertEqual(ctl_json(cluster.endpoints(), "backup", self.file)["incomplete"], [GROUP])
+        self.assert_incomplete(cluster.endpoints())
 
     def test_removal_needs_an_administrator(self):
         with Cluster(1, (*AUTH, "--auth-token-key", "keys" * 16)) as cluster:

@@ -1,8 +1,11 @@
 #include "apps/ctl/backup/app_view.hpp"
 
+#include <algorithm>
 #include <set>
+#include <utility>
 
 #include "apps/ctl/backup/file.hpp"
+#include "backup/rules/saved_layouts.hpp"
 #include "codec/bounded_json.hpp"
 #include "http/wire/text_forms.hpp"
 
@@ -33,9 +36,9 @@ raft::expected<apps_by_name, failure> ask_for_apps(session& s) {
     }
     const auto kinds = body.value("kinds", nlohmann::json::object());
     for (const auto& [name, kind] : kinds.items()) {
-      apps.try_emplace(name, codec::backup_app{.name = name,
-                                               .version = kind.at("version").get<std::uint32_t>(),
-                                               .has_zones = kind.value("has_zones", false)});
+      codec::backup_app app{.name = name, .version = kind.at("version").get<std::uint32_t>()};
+      groups::read_layout(kind, app);
+      apps.try_emplace(name, std::move(app));
     }
   }
   if (!has_response) return raft::unexpected(last);
@@ -52,6 +55,22 @@ raft::expected<std::vector<std::string>, failure> ask_for_groups(session& s,
     if (!page) return raft::unexpected(page.error());
     for (const auto& name : page->at("groups")) all.push_back(name);
     if (page->at("next").is_null()) return all;
+  }
+}
+
+void warn_of_other_layouts(session& s, const std::vector<codec::backup_app>& saved) {
+  for (const auto& kind : saved) {
+    const auto& layout = kind.layout;
+    if (layout == codec::kind_layout{}) continue;
+    const auto now = ask_for_apps(s);
+    if (now && now->contains(kind.name) && now->at(kind.name).layout == layout) continue;
+    auto line = "troupectl placement kind " + kind.name;
+    if (layout.replicas != 0) line += " --replicas " + std::to_string(layout.replicas);
+    const char* separator = " --zones ";
+    for (const auto& zone : layout.zones) line += std::exchange(separator, ",") + zone;
+    if (layout.one_per_zone) line += " --one-per-zone";
+    print_warning("kind " + kind.name + (now ? " has" : " may have") +
+                  " other replicas or zones than in the backup, where it had: " + line);
   }
 }
 
@@ -97,8 +116,14 @@ outcome check_whole_apps(const std::vector<std::string>& groups,
 
 raft::expected<std::unique_ptr<app_view>, failure> app_view::pin(session& s,
                                                                  const codec::backup_app& app) {
-  auto pinned = send_for_json(
-      s, {"POST", "/admin/v1/apps/" + http::percent_encode(app.name) + "/views", {}, {}});
+  const auto target = "/admin/v1/apps/" + http::percent_encode(app.name) + "/views";
+  const auto late = cluster_client::clock::now() + (s.client.timeout() / 2);
+  auto pinned = send_for_json(s, {"POST", target, {}, {}});
+  // The timeout may end during an attempt, which then has no response.
+  if (!pinned && pinned.error().exit_code != exit_refused &&
+      (pinned.error().may_pass || cluster_client::clock::now() > late)) {
+    pinned = send_for_json(s, {"POST", target + "?replicas=best", {}, {}});
+  }
   if (pinned) return std::make_unique<app_view>(s, app, *pinned);
   auto why = pinned.error();
   if (why.exit_code == exit_outcome_unknown) why.exit_code = exit_unreachable;
@@ -111,12 +136,17 @@ app_view::app_view(session& s, const codec::backup_app& listed, const nlohmann::
           pinned.value("version", 0U), listed.has_workers},
       held_ms(pinned.value("held_ms", std::uint64_t{0})),
       is_registered(pinned.value("registered", true)),
+      warning(pinned.value("warning", "")),
       session_(s),
       target_("/admin/v1/views/" + http::percent_encode(pinned.at("view").get<std::string>())),
       nodes_(pinned.at("nodes").get<std::vector<std::uint64_t>>()) {}
 
 app_view::~app_view() {
   static_cast<void>(session_.client.send({"DELETE", target_, {}, {}}));
+}
+
+bool app_view::has_any_shard() const {
+  return std::ranges::any_of(nodes_, [](std::uint64_t node) { return node != 0; });
 }
 
 std::string app_view::part_target(std::uint32_t shard) const {

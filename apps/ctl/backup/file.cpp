@@ -12,6 +12,8 @@
 #include <memory>
 #include <system_error>
 
+#include "backup/rules/backup_contents.hpp"
+
 namespace troupe::apps {
 namespace {
 
@@ -102,8 +104,9 @@ bool backup_file::cut_to(std::uint64_t bytes) {
   return ::lseek(file_.number(), end, SEEK_SET) == end;
 }
 
-outcome backup_file::keep() {
+outcome backup_file::keep(bool is_complete) {
   if (is_output()) return {};
+  if (!is_complete) name_ += groups::incomplete_ending;
   if (::fsync(file_.number()) != 0) return file_fails(name_, "cannot be written");
   if (const auto read = groups_in(temporary_); !read) {
     return backup_fails(exit_refused,

@@ -30,7 +30,7 @@ class locked_path {
   int number_ = -1;
 };
 
-/// A file that appears under its name when it is complete, or the standard output ("-").
+/// A file that appears under its name when it is finished, or the standard output ("-").
 class backup_file {
  public:
   explicit backup_file(std::string name);
@@ -42,9 +42,11 @@ class backup_file {
   outcome write(std::string_view bytes);
   /// Drops all but the first `bytes`. False for the standard output, and after a failed write.
   [[nodiscard]] bool cut_to(std::uint64_t bytes);
-  /// Reads the file back, and makes it and its name durable.
-  outcome keep();
+  /// Reads the file back, and makes it and its name durable. Unless it is complete, that name gets
+  /// incomplete_ending.
+  outcome keep(bool is_complete);
 
+  [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] bool is_output() const { return name_ == "-"; }
   [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
 

@@ -33,6 +33,10 @@ outcome plan_apps(session& s, const apps_by_name& apps, backup_plan& plan,
                 [](const auto& group) { return codec::app_of_shard(group.first) != group.first; });
   for (const auto& [name, app] : apps) {
     if (app.shard_count != 1) continue;
+    if (!plan.groups.contains(name) && plan.is_of_all_groups) {
+      plan.groups[name] = {.is_empty = true,
+                           .warning = "no endpoint has a replica; list all nodes in --endpoints"};
+    }
     if (!plan.groups.contains(name)) {
       return backup_fails(exit_unreachable, "no endpoint has a replica of app " + name +
                                                 "; list all nodes in --endpoints");
@@ -49,6 +53,14 @@ outcome plan_apps(session& s, const apps_by_name& apps, backup_plan& plan,
                           "app " + name + " was just resharded; run the command again");
     }
     plan.groups.erase(name);  // an endpoint may have listed its only shard before a resharding
+    if (!(*view)->has_any_shard()) {
+      const std::string why(groups::no_replica_warning);
+      if (!plan.is_of_all_groups) {
+        return backup_fails(exit_unreachable, ("app " + name + " was not saved: ").append(why));
+      }
+      plan.groups[name] = {.is_empty = true, .warning = why};
+      continue;
+    }
     survey.apps.push_back((*view)->app);
     if (!(*view)->is_registered) survey.unregistered.insert(name);
     plan.views.push_back(*std::move(view));
@@ -63,9 +75,6 @@ outcome plan_kinds(session& s, const std::map<std::string, planned_group>& liste
   for (const auto& [kind, app] : plan.apps) {
     if (!app.is_kind()) continue;
     survey.apps.push_back(app);
-    if (plan.endpoints.empty()) {
-      std::tie(plan.endpoints, plan.is_directory_current) = by_directory_progress(s);
-    }
     if (plan.is_directory_current) {
       const auto groups = ask_for_groups(s, kind);
       if (!groups) return raft::unexpected(groups.error());
@@ -174,6 +183,7 @@ raft::expected<backup_plan, failure> plan_backup(session& s,
     });
   });
   plan.apps = *apps;
+  std::tie(plan.endpoints, plan.is_directory_current) = by_directory_progress(s);
   troupe::groups::backup_survey survey{.unregistered = unregistered_kinds(listings),
                                        .level = level_to_record(listings)};
   if (auto planned = plan_apps(s, *apps, plan, survey); !planned) {
@@ -194,6 +204,9 @@ raft::expected<backup_plan, failure> plan_backup(session& s,
   plan.head.cluster = node->at("cluster").get<std::string>();
   plan.head.program = codec::release_version();
   warn_of_kinds(listings, listed, plan);
+  for (const auto& view : plan.views) {
+    if (!view->warning.empty()) plan.groups[view->app.name].warning = view->warning;
+  }
   return plan;
 }
 

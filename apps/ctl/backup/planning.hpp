@@ -13,14 +13,14 @@ namespace troupe::apps {
 
 struct backup_plan {
   codec::backup_head head;
-  /// Those in the head, empty ones, and each kind that has a warning.
+  /// Those in the head, empty ones, and each app or kind that has a warning.
   std::map<std::string, planned_group> groups;
   /// Of the apps with several shards. Their shards come first in the head, and the groups of kinds
   /// last. Neither are in `groups`.
   std::vector<std::shared_ptr<app_view>> views{};
   bool is_of_all_groups = false;
   apps_by_name apps{};                   ///< the selected ones, as they were when the backup began
-  std::vector<std::string> endpoints{};  ///< for the groups of kinds, best first
+  std::vector<std::string> endpoints{};  ///< for pinning groups, best first
   bool is_directory_current = true;
 };
 

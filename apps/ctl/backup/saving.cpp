@@ -9,6 +9,7 @@
 #include "apps/ctl/backup/hashes.hpp"
 #include "apps/ctl/backup/kind_batches.hpp"
 #include "backup/rules/backup_contents.hpp"
+#include "codec/feature.hpp"
 #include "codec/group_level.hpp"
 #include "codec/group_name.hpp"
 #include "http/wire/text_forms.hpp"
@@ -44,7 +45,7 @@ class backup_run {
       for (std::uint32_t shard = 0; done && shard < view->app.shard_count; ++shard) {
         const auto& app = view->app;
         const auto group = codec::shard_group_name(app.name, shard, app.shard_count);
-        done = save_shard(group, view.get(), shard);
+        done = view->has_shard(shard) ? save_shard(group, view.get(), shard) : save_empty(group);
       }
     }
     for (const auto& group : wanted_.plan.head.groups) {
@@ -53,16 +54,27 @@ class backup_run {
     if (done) done = save_kinds();
     if (done) done = check_level();
     if (done) done = file_.write(writer_.end());
-    if (done) done = file_.keep();
     if (!done) return raft::unexpected(done.error());
     line_.clear();
-    auto incomplete = warn();
+    const auto incomplete = warn();
+    if (done = file_.keep(incomplete.empty()); !done) return raft::unexpected(done.error());
     report(incomplete);
-    if (incomplete.empty()) notify_nodes();
-    return saved_backup{saved_, std::move(incomplete), of_kinds_.groups(job_outcome::failed)};
+    if (!incomplete.empty()) return saved_backup{saved_, incomplete_failure(incomplete)};
+    notify_nodes();
+    return saved_backup{saved_};
   }
 
  private:
+  [[nodiscard]] outcome incomplete_failure(const std::vector<std::string>& incomplete) const {
+    const auto failed = of_kinds_.groups(job_outcome::failed);
+    auto why = file_.is_output() ? std::string("the backup is incomplete")
+                                 : file_.name() + " was saved in place of " + wanted_.file;
+    why += ": it may be missing writes to " + names_text(incomplete);
+    if (!failed.empty()) why += "; the backup has all groups except " + names_text(failed);
+    return raft::unexpected<failure>(
+        {exit_unreachable, why + "; see troupectl doctor", false, std::string(incomplete_code)});
+  }
+
   /// The head is already written, and must cover every state that follows it.
   outcome check_level() {
     const auto written = wanted_.plan.head.level;
@@ -144,25 +156,20 @@ class backup_run {
     return send_for_json(session_, {"GET", group_target(group), {}, {}});
   }
 
-  /// Only the leader knows the commit index, so wait for an election in progress.
+  /// For servers that cannot pin a group: the leader's commit index, after waiting for an election.
   raft::expected<std::uint64_t, failure> committed_in(const std::string& group) {
-    const auto end = cluster_client::clock::now() + session_.client.timeout();
-    for (;;) {
+    const auto patience = groups::patience_for_batch(session_.client.timeout(), of_others_);
+    const auto end = cluster_client::clock::now() + patience;
+    for (;; std::this_thread::sleep_for(look_pause)) {
       const auto view = newest_view(group);
       if (!view) return raft::unexpected(view.error());
       const bool leads = view->at("role") == "leader";
-      if (leads || !wanted_.needs_leaders) {
-        if (!leads) {
-          print_warning(group + ": no endpoint is its leader; recent writes may be missing");
-        }
-        return view->at("commit").get<std::uint64_t>();
+      if (!leads && cluster_client::clock::now() < end) continue;
+      if (!leads) {
+        of_others_.add(group, job_outcome::warned,
+                       "no endpoint is its leader; recent writes may be missing");
       }
-      if (cluster_client::clock::now() > end) {
-        return backup_fails(exit_unreachable, group +
-                                                  ": no endpoint is its leader; list all nodes in "
-                                                  "--endpoints, and see troupectl status");
-      }
-      std::this_thread::sleep_for(look_pause);
+      return view->at("commit").get<std::uint64_t>();
     }
   }
 
@@ -202,14 +209,42 @@ class backup_run {
   outcome save(const std::string& group, bool& has_source) {
     const auto& planned = wanted_.plan.groups.at(group);
     if (!planned.endpoint.empty()) return transfer(group, planned.endpoint, planned.name_there);
-    const auto committed = committed_in(group);
-    if (!committed) return raft::unexpected(committed.error());
-    const auto endpoint = source_of(group, *committed);
+    if (!codec::supports(codec::group_level{wanted_.plan.head.level},
+                         codec::feature::group_batches)) {
+      const auto committed = committed_in(group);
+      return committed ? save_from(group, *committed, has_source)
+                       : raft::unexpected(committed.error());
+    }
+    // A node that shows itself as the leader may have been deposed, so only a linearizable read
+    // tells what is committed. Pinning the group makes one.
+    auto batch = batches_.pin(std::span(&group, 1),
+                              groups::patience_for_batch(session_.client.timeout(), of_others_));
+    if (!batch) return raft::unexpected(batch.error());
+    is_directory_current_ = is_directory_current_ && batch->is_directory_current;
+    const auto& pinned = batch->groups.front();
+    if (!pinned.has_state()) {
+      return backup_fails(exit_unreachable,
+                          group + " cannot be saved: " + std::string(groups::no_replica_warning));
+    }
+    codec::backup_part first;
+    if (pinned.outcome == job_outcome::done && !pinned.parts.empty() &&
+        codec::backup_writer().part(group, pinned.parts.front(), first)) {
+      batch->view.reset();
+      return save_from(group, first.group.index.value(), has_source);
+    }
+    has_source = true;
+    auto done = save_shard(group, batch->view.get(), 0, pinned.parts);
+    if (done) of_others_.add(group, pinned.outcome, pinned.message);
+    return done;
+  }
+
+  outcome save_from(const std::string& group, std::uint64_t committed, bool& has_source) {
+    const auto endpoint = source_of(group, committed);
     if (!endpoint) {
       return raft::unexpected<failure>(endpoint.error());
     }
     has_source = true;
-    if (const auto same = unchanged(*endpoint, *committed)) return copy_from_earlier(*same);
+    if (const auto same = unchanged(*endpoint, committed)) return copy_from_earlier(*same);
     return transfer(group, *endpoint, group);
   }
 
@@ -241,11 +276,10 @@ class backup_run {
 
   outcome save_kinds() {
     const auto& names = wanted_.plan.head.groups;
-    kind_batches batches(session_, wanted_.plan.endpoints, is_directory_current_);
     while (saved_.size() < names.size()) {
       const auto first = saved_.size();
-      auto batch = batches.pin(std::span(names).subspan(first),
-                               groups::patience_for_batch(session_.client.timeout(), of_kinds_));
+      auto batch = batches_.pin(std::span(names).subspan(first),
+                                groups::patience_for_batch(session_.client.timeout(), of_kinds_));
       if (!batch) return raft::unexpected(batch.error());
       is_directory_current_ = is_directory_current_ && batch->is_directory_current;
       // After a group that has to be read again, the rest of the batch is pinned again too.
@@ -268,14 +302,16 @@ class backup_run {
       exported = {job_outcome::failed, done.error().message};
     }
     failed_reads_ = 0;
-    if (!exported.has_state()) {
-      saved_.push_back({{group, {}, {}}});
-      done = file_.write(writer_.begin_group(saved_.back().group));
-      if (done) done = file_.write(writer_.end_group(0, 0));
-    }
+    if (!exported.has_state()) done = save_empty(group);
     saved_.back().is_of_kind = true;
     of_kinds_.add(group, exported.outcome, exported.message);
     return done;
+  }
+
+  outcome save_empty(const std::string& group) {
+    saved_.push_back({{group, {}, {}}});
+    const auto done = file_.write(writer_.begin_group(saved_.back().group));
+    return done ? file_.write(writer_.end_group(0, 0)) : done;
   }
 
   outcome save_shard(const std::string& group, app_view* view, std::uint32_t shard,
@@ -364,6 +400,10 @@ class backup_run {
       print_warning(name + (planned.is_empty ? " is skipped: " : ": ") + planned.warning);
       incomplete.push_back(name);
     }
+    for (const auto& line : of_others_.lines(job_outcome::warned)) print_warning(line);
+    for (auto& group : of_others_.groups(job_outcome::warned)) {
+      incomplete.push_back(std::move(group));
+    }
     for (const auto each : {job_outcome::warned, job_outcome::failed}) {
       for (const auto& line : of_kinds_.lines(each)) print_warning(line);
       for (auto& group : of_kinds_.groups(each)) {
@@ -372,7 +412,11 @@ class backup_run {
         if (!has_kind) incomplete.push_back(std::move(group));
       }
     }
-    if (is_directory_current_) return incomplete;
+    // Only the directory knows which apps and groups of kinds exist.
+    const bool needs_directory =
+        (wanted_.plan.is_of_all_groups && !wanted_.plan.apps.empty()) ||
+        std::ranges::any_of(wanted_.plan.head.apps, &codec::backup_app::is_kind);
+    if (is_directory_current_ || !needs_directory) return incomplete;
     print_warning(std::string(groups::stale_directory_warning));
     incomplete.emplace_back(codec::directory_group_name);
     return incomplete;
@@ -380,7 +424,7 @@ class backup_run {
 
   void report(const std::vector<std::string>& incomplete) const {
     auto& out = file_.is_output() ? std::cerr : std::cout;
-    auto summary = bytes_text(file_.bytes()) + " in " + wanted_.file;
+    auto summary = bytes_text(file_.bytes()) + " in " + file_.name();
     const auto same =
         std::count_if(saved_.begin(), saved_.end(), [](const auto& g) { return g.is_unchanged; });
     if (same > 0) summary += "; groups unchanged and not transferred: " + std::to_string(same);
@@ -404,6 +448,7 @@ class backup_run {
     if (!incomplete.empty()) {
       summary += "; may be incomplete: " + names_text(incomplete);
       more["incomplete"] = incomplete;
+      more["file"] = file_.name();
     }
     report_groups(session_, out, saved_, file_.bytes(), summary, more);
   }
@@ -416,8 +461,10 @@ class backup_run {
   std::vector<saved_group> earlier_groups_;
   std::vector<saved_group> saved_;
   groups::job_report of_kinds_;
+  groups::job_report of_others_;
   int failed_reads_ = 0;  ///< of the next group of a kind
   bool is_directory_current_ = wanted_.plan.is_directory_current;
+  kind_batches batches_{session_, wanted_.plan.endpoints, is_directory_current_};
   progress_line line_;
 };
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "apps/ctl/backup/planning.hpp"
@@ -10,22 +11,22 @@
 
 namespace troupe::apps {
 
+constexpr std::string_view incomplete_code = "incomplete_backup";
+
 struct wanted_backup {
   std::string file;
   backup_plan plan;
   /// An earlier backup of the same groups, or empty. Unchanged groups are copied from it.
   std::string earlier{};
-  /// Fail instead of warning when no leader can report a group's commit index.
-  bool needs_leaders = false;
 };
 
 struct saved_backup {
   std::vector<saved_group> groups;
-  std::vector<std::string> incomplete{};  ///< the groups and kinds that may be missing writes
-  std::vector<std::string> failed{};      ///< those of them that the file has no state of
+  /// The command's result: a failure with incomplete_code if the file may be missing writes.
+  outcome completeness{};
 };
 
-/// Writes the file and prints a summary of its contents.
+/// Writes the file and prints a summary of its contents. See backup_file::keep() for its name.
 raft::expected<saved_backup, failure> save_backup(session& s, const wanted_backup& wanted);
 
 }  // namespace troupe::apps

@@ -9,11 +9,13 @@
 #include <charconv>
 #include <ctime>
 #include <fstream>
+#include <functional>
 #include <iterator>
 #include <set>
 
 #include "apps/ctl/backup/retention.hpp"
 #include "apps/ctl/backup/saving.hpp"
+#include "backup/rules/backup_contents.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -46,6 +48,21 @@ void write_full_list(const std::filesystem::path& directory, const std::set<std:
   if (!out.flush()) print_warning(path.string() + " cannot be written");
 }
 
+bool is_incomplete(const std::string& path) {
+  return path.ends_with(groups::incomplete_ending);
+}
+
+/// So that a long outage does not fill the disk: of the incomplete backups since the last complete
+/// one, only those stay that have something which the newest is missing.
+void delete_superseded(const std::vector<std::pair<std::uint64_t, std::string>>& old,
+                       const std::vector<saved_group>& now) {
+  for (const auto& [number, path] : old) {
+    if (!is_incomplete(path)) return;
+    const auto then = groups_in(path);
+    if (then && !is_ahead(*then, now)) ::unlink(path.c_str());
+  }
+}
+
 }  // namespace
 
 raft::expected<backup_series::numbered, failure> backup_series::files(
@@ -71,6 +88,15 @@ raft::expected<backup_series::numbered, failure> backup_series::files(
   return found;
 }
 
+raft::expected<backup_series::numbered, failure> backup_series::all_files() const {
+  auto all = files();
+  const auto incomplete = all ? files(groups::incomplete_ending) : all;
+  if (!incomplete) return raft::unexpected(incomplete.error());
+  (*all).insert(all->end(), incomplete->begin(), incomplete->end());
+  std::ranges::sort(*all, std::greater{});
+  return all;
+}
+
 outcome backup_series::open() {
   std::error_code failed;
   std::filesystem::create_directories(directory_, failed);
@@ -94,11 +120,11 @@ outcome backup_series::add(session& s, const std::vector<std::string>& groups) {
   const auto plan = plan_backup(s, groups);
   if (!plan) return raft::unexpected(plan.error());
   const auto& head = plan->head;
-  auto old = files();
+  auto old = all_files();
   if (!old) return raft::unexpected(old.error());
   const auto name = name_in_series(old->empty() ? 1 : old->front().first + 1, head.made_ms);
   const auto listed = groups.empty() ? read_full_list(directory_) : std::set<std::string>();
-  std::set<std::string> in_series{name};
+  std::set<std::string> in_series;
   std::string earlier;
   std::erase_if(*old, [&](const auto& file) {
     const auto its = read_backup(file.second).begin();
@@ -114,15 +140,13 @@ outcome backup_series::add(session& s, const std::vector<std::string>& groups) {
                   "yourself if you have removed or resharded an app");
     return true;
   });
-  const auto saved = save_backup(
-      s, {.file = directory_ / name, .plan = *plan, .earlier = earlier, .needs_leaders = true});
+  const auto saved = save_backup(s, {.file = directory_ / name, .plan = *plan, .earlier = earlier});
   if (!saved) return raft::unexpected(saved.error());
+  in_series.insert(saved->completeness ? name : name + std::string(groups::incomplete_ending));
   if (groups.empty()) write_full_list(directory_, in_series);
-  // An older file may be the last one with all of a group's writes.
-  if (!saved->incomplete.empty()) {
-    return backup_fails(exit_refused, name + " was saved but may be missing writes to " +
-                                          names_text(saved->incomplete) +
-                                          ", so no old backup was deleted");
+  if (!saved->completeness) {
+    delete_superseded(*old, saved->groups);
+    return saved->completeness;
   }
   return old->size() < keep_ ? outcome() : thin_out(*old, saved->groups);
 }
@@ -132,7 +156,9 @@ outcome backup_series::thin_out(const numbered& old, const std::vector<saved_gro
   for (const auto& [number, path] : old) {
     const auto then = groups_in(path);
     if (!then) print_warning(path + " is neither counted nor deleted: " + then.error());
-    if (!then || ++sound <= keep_) continue;
+    if (!then) continue;
+    // An incomplete one stays for as long as a complete one in its place would.
+    if (is_incomplete(path) ? sound < keep_ : ++sound <= keep_) continue;
     if (is_ahead(*then, now)) {
       print_warning(path +
                     " is not deleted: it is ahead of the cluster, which may have lost data, unless "

@@ -19,17 +19,20 @@ class backup_series {
 
   /// Creates and locks the directory, and removes the leftovers of a killed run.
   outcome open();
-  /// Takes a backup and only then deletes old ones. Empty `groups` means all groups.
+  /// Takes a backup and only then deletes old ones. An incomplete one neither counts nor deletes a
+  /// complete one. Empty `groups` means all groups.
   outcome add(session& s, const std::vector<std::string>& groups);
   /// Writes the reason of a failure into the file FAILED; a success removes that file.
   void note(const outcome& last) const;
-  /// How much of `interval` remains since the newest backup started.
+  /// How much of `interval` remains since the newest complete backup started.
   [[nodiscard]] std::chrono::milliseconds left_of(std::chrono::milliseconds interval) const;
 
  private:
   using numbered = std::vector<std::pair<std::uint64_t, std::string>>;
   /// The files that are named like backups, with `ending` after that; newest first.
   [[nodiscard]] raft::expected<numbered, failure> files(std::string_view ending = {}) const;
+  /// Complete and incomplete ones.
+  [[nodiscard]] raft::expected<numbered, failure> all_files() const;
   [[nodiscard]] outcome thin_out(const numbered& old, const std::vector<saved_group>& now) const;
 
   std::filesystem::path directory_;

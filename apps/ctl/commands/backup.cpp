@@ -35,22 +35,24 @@ outcome back_up_to_file(session& s, const backup_arguments& given) {
   if (!plan) return raft::unexpected(plan.error());
   const auto saved = save_backup(s, {given.path, *plan});
   if (!saved) return raft::unexpected(saved.error());
-  if (saved->failed.empty()) return {};
-  return backup_fails(exit_unreachable, "the backup has all groups except " +
-                                            names_text(saved->failed) + "; see troupectl doctor");
+  return saved->completeness;
 }
 
 [[noreturn]] void repeat_backups(const backup_series& series, std::chrono::seconds every,
                                  const std::function<outcome()>& add) {
   const auto retry = std::min(every, std::chrono::seconds{60});
-  for (;;) {
+  for (auto pause = retry;;) {
     // Timed from the newest file, so that restarts neither skip a backup nor evict old ones.
     std::this_thread::sleep_for(series.left_of(every));
     const auto done = add();
     std::cout.flush();
+    const bool is_incomplete = !done && done.error().code == incomplete_code;
+    if (!is_incomplete) pause = retry;
     if (done) continue;
     print_warning("the backup failed: " + done.error().message);
-    std::this_thread::sleep_for(retry);
+    std::this_thread::sleep_for(pause);
+    // An incomplete backup costs as much as a complete one, and its cause may last.
+    if (is_incomplete) pause = std::min(2 * pause, every);
   }
 }
 

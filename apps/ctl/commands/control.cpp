@@ -68,9 +68,12 @@ outcome reset_group_time(session& s, const control_arguments& a) {
 }
 
 outcome skip_entry(session& s, const control_arguments& a) {
-  return post_control(s, a.group, "skip", {{"index", a.index}, {"term", a.term}},
-                      "entry " + std::to_string(a.index) +
-                          " is skipped; replicas that have applied it are rebuilt");
+  nlohmann::json body{{"index", a.index}, {"term", a.term}};
+  if (a.is_forced) body["force"] = true;  // an earlier release rejects the field
+  return post_control(s, a.group, "skip", body,
+                      "continues past entry " + std::to_string(a.index) +
+                          "\nit is skipped unless a replica had applied it; in that case the "
+                          "suspended replicas are rebuilt");
 }
 
 outcome set_aside(session& s, const control_arguments& a) {
@@ -116,6 +119,9 @@ void add_control_commands(CLI::App& group, command& selected) {
   skip->add_option("--index", skipped->index, "log index of the entry, as shown by doctor")
       ->required();
   skip->add_option("--term", skipped->term, "term of the entry, as shown by doctor")->required();
+  const auto* const force_help =
+      "do not wait for a lost node; this may undo writes that it acknowledged";
+  skip->add_flag("--force", skipped->is_forced, force_help);
 
   const auto [aside, at] =
       add("set-aside", "pause the actor whose handler hangs or crashes, and resume its shard",
@@ -125,8 +131,7 @@ void add_control_commands(CLI::App& group, command& selected) {
   auto* term = aside->add_option("--term", at->term, "term of the entry, as shown by doctor");
   index->check(CLI::PositiveNumber)->needs(term);
   term->needs(index);
-  aside->add_flag("--force", at->is_forced,
-                  "do not wait for a lost node; this may undo writes that it acknowledged");
+  aside->add_flag("--force", at->is_forced, force_help);
 
   const auto [keep, kept] =
       add("keep", "resolve diverged replicas: keep one and discard the others", keep_replica);

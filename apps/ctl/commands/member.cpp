@@ -1,7 +1,9 @@
+#include <algorithm>
 #include <iostream>
 
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/group_change.hpp"
+#include "apps/ctl/group_problems.hpp"
 #include "apps/ctl/placement/node_changes.hpp"
 #include "apps/ctl/table.hpp"
 
@@ -16,6 +18,7 @@ struct wanted_members {
   std::vector<member_changes> steps;
   std::string transition;
   std::string done;  ///< what to say of a group where it is done
+  std::vector<std::string> ignored{};
 };
 
 raft::expected<group_outcome, failure> take_steps(session& s, const std::string& group,
@@ -53,7 +56,7 @@ outcome change_placed_members(session& s, const wanted_members& wanted) {
     return add_placed_node(s, step.front().id, step.front().address, wanted.steps.size() > 1);
   }
   if (step.size() == 1 && step.front().op == member_op::remove) {
-    return remove_placed_node(s, step.front().id);
+    return remove_placed_node(s, step.front().id, wanted.ignored);
   }
   return raft::unexpected<failure>(
       {exit_refused,
@@ -83,6 +86,10 @@ outcome change_members(session& s, const wanted_members& wanted) {
   }
   const auto groups = member_groups(s, wanted.group);
   if (!groups) return raft::unexpected<failure>(groups.error());
+  if (wanted.group.empty() &&
+      std::ranges::count(wanted.steps.front(), member_op::remove, &member_change::op) > 0) {
+    if (auto checked = check_no_unregistered(s, wanted.ignored); !checked) return checked;
+  }
   if (groups->is_placed) return change_placed_members(s, wanted);
   if (wanted.group.empty()) {
     if (const auto checked = check_all_groups(s, wanted.steps.front(), wanted.transition);
@@ -173,12 +180,13 @@ struct member_arguments {
   bool promote = false;
   std::string transition;
   std::vector<std::string> changes;
+  std::vector<std::string> ignored;
 };
 
 using arguments_ptr = std::shared_ptr<member_arguments>;
 
 wanted_members wanted_for(const member_arguments& given, member_changes step, std::string done) {
-  return {given.group, {std::move(step)}, given.transition, std::move(done)};
+  return {given.group, {std::move(step)}, given.transition, std::move(done), given.ignored};
 }
 
 wanted_members wanted_addition(const member_arguments& given) {
@@ -239,6 +247,7 @@ void add_simple(CLI::App& member, const char* name, const char* help, member_op 
                           done + std::string(" ") + std::to_string(arguments.id));
       });
   add_id(*app, given);
+  if (op == member_op::remove) add_ignore_option(*app, given->ignored);
 }
 
 void add_add(CLI::App& member, command& selected) {
@@ -263,6 +272,7 @@ void add_change(CLI::App& member, command& selected) {
   app->add_option("--transition", given->transition,
                   "automatic (default), implicit, or explicit: joint until leave-joint")
       ->check(CLI::IsMember({"automatic", "implicit", "explicit"}));
+  add_ignore_option(*app, given->ignored);
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "apps/ctl/group_change.hpp"
+#include "apps/ctl/group_problems.hpp"
 #include "apps/ctl/placement/node_changes.hpp"
 #include "codec/address.hpp"
 #include "codec/same_address.hpp"
@@ -21,6 +22,7 @@ constexpr std::chrono::milliseconds response_timeout{2'000};
 struct replace_arguments {
   std::uint64_t id = 0;
   std::string address;
+  std::vector<std::string> ignored;
 };
 
 /// The node's status in each group.
@@ -41,7 +43,10 @@ class replacement {
     if (auto checked = check_peer_address(session_, given_.address); !checked) return checked;
     const auto groups = member_groups(session_, {});
     if (!groups) return raft::unexpected<failure>(groups.error());
-    if (groups->is_placed) return replace_placed_node(session_, given_.id, given_.address);
+    if (auto checked = check_no_unregistered(session_, given_.ignored); !checked) return checked;
+    if (groups->is_placed) {
+      return replace_placed_node(session_, given_.id, given_.address, given_.ignored);
+    }
     groups_ = *groups;
     auto found = ask_all(groups->without_shards());
     if (!found) return raft::unexpected<failure>(found.error());
@@ -304,6 +309,7 @@ void add_replace_command(CLI::App& member, command& selected) {
       ->check(CLI::Range(std::uint64_t{1}, (std::uint64_t{1} << 63U) - 1));
   app->add_option("address", given->address,
                   "its peer address, host:port (default: the previous one)");
+  add_ignore_option(*app, given->ignored);
   app->callback([&selected, given] {
     selected = [given](session& s) { return replacement(s, *given).run(); };
   });

@@ -8,6 +8,7 @@
 #include "codec/bounded_json.hpp"
 #include "http/health/verdict_json.hpp"
 #include "http/wire/text_forms.hpp"
+#include "raft/rescue.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -38,6 +39,17 @@ bool includes(const json& verdict, const contacted_node& node) {
   return has_one(verdict.at("nodes"), [&node](const json& each) {
     return each.at("reported") == true && each.at("id") == node.body.at("id") &&
            each.at("address") == node.peer_address;
+  });
+}
+
+/// The advice on an endpoint that does not respond then depends on the nodes' reports.
+bool has_seen_rescue(const session& s, const std::vector<contacted_node>& nodes) {
+  const auto is_rescued = [](const json& group) {
+    return group.value("term", std::uint64_t{0}) >= raft::rescue_term_leap;
+  };
+  return std::ranges::any_of(nodes, [&](const contacted_node& node) {
+    const auto listing = ask_for_json(s, node.endpoint, "/admin/v1/groups?kinds=summary");
+    return listing.contains("groups") && has_one(listing.at("groups"), is_rescued);
   });
 }
 
@@ -78,7 +90,8 @@ raft::expected<json, failure> health_verdict(session s) {
     if (!nodes) return raft::unexpected(nodes.error());
   }
   const auto is_included = [&verdict](const auto& node) { return includes(verdict, node); };
-  if (verdict.is_null() || !seen.denied.empty() || !std::ranges::all_of(*nodes, is_included)) {
+  if (verdict.is_null() || !seen.denied.empty() || !std::ranges::all_of(*nodes, is_included) ||
+      (!seen.unanswered.empty() && has_seen_rescue(s, *nodes))) {
     examine_nodes(s, *nodes, seen);
     auto examined = http::describe_verdict<json>(health::diagnose(seen));
     const auto is_kind = [](const auto& app) { return app.second.is_kind; };

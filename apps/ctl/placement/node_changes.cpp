@@ -8,6 +8,7 @@
 #include "apps/ctl/group_change.hpp"
 #include "apps/ctl/placement/reasons.hpp"
 #include "apps/ctl/shown_text.hpp"
+#include "http/wire/text_forms.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -88,9 +89,17 @@ std::string drain_obstacles(session& s, std::uint64_t id) {
   return summary.empty() ? "" : "It waits because " + summary + ". ";
 }
 
+std::string ignore_query(const std::vector<std::string>& ignored) {
+  std::string query;
+  for (const auto& name : ignored) {
+    query.append(query.empty() ? "?" : "&").append("ignore=" + http::percent_encode(name));
+  }
+  return query;
+}
+
 /// Repeats an idempotent step, for as long as what it waits for changes within the timeout.
-outcome complete_node_change(session& s, const char* method, std::uint64_t id, const char* action,
-                             const std::string& address) {
+outcome complete_node_change(session& s, const char* method, std::uint64_t id,
+                             const std::string& action, const std::string& address) {
   const http_request request{method,
                              node_target(id) + action,
                              address.empty() ? "" : json{{"address", address}}.dump(),
@@ -174,19 +183,21 @@ outcome add_placed_node(session& s, std::uint64_t id, const std::string& address
   return report_node_change(s, id, "added " + node_text(id) + outlook_for_new_node(s));
 }
 
-outcome remove_placed_node(session& s, std::uint64_t id) {
+outcome remove_placed_node(session& s, std::uint64_t id, const std::vector<std::string>& ignored) {
   avoid_endpoints_of(s, id);
   // An interrupted removal may have taken the node out of the directory already.
   const auto drained = drain_node(s, id, true);
   if (!drained && drained.error().code != "unknown_peer") return raft::unexpected(drained.error());
-  if (auto done = complete_node_change(s, "DELETE", id, "", {}); !done) return done;
+  if (auto done = complete_node_change(s, "DELETE", id, ignore_query(ignored), {}); !done)
+    return done;
   await_removal(s, id);
   return report_node_change(s, id, "removed " + node_text(id));
 }
 
-outcome replace_placed_node(session& s, std::uint64_t id, const std::string& address) {
+outcome replace_placed_node(session& s, std::uint64_t id, const std::string& address,
+                            const std::vector<std::string>& ignored) {
   avoid_endpoints_of(s, id);
-  auto done = complete_node_change(s, "POST", id, "/replace", address);
+  auto done = complete_node_change(s, "POST", id, "/replace" + ignore_query(ignored), address);
   if (done) done = await_node(s, id);
   if (!done) return done;
   return report_node_change(s, id, node_text(id) + " is a member" + outlook_for_new_node(s));

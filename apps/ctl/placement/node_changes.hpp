@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "apps/ctl/commands.hpp"
 
@@ -18,8 +19,10 @@ raft::expected<nlohmann::json, failure> drain_node(session& s, std::uint64_t id,
 
 /// With `waits`, until the node has caught up in the groups that are on every node.
 outcome add_placed_node(session& s, std::uint64_t id, const std::string& address, bool waits);
-outcome remove_placed_node(session& s, std::uint64_t id);
+/// `ignored` are the unregistered groups that may be lost, here and below.
+outcome remove_placed_node(session& s, std::uint64_t id, const std::vector<std::string>& ignored);
 /// An empty `address` means the previous one.
-outcome replace_placed_node(session& s, std::uint64_t id, const std::string& address);
+outcome replace_placed_node(session& s, std::uint64_t id, const std::string& address,
+                            const std::vector<std::string>& ignored);
 
 }  // namespace troupe::apps

@@ -44,6 +44,18 @@ TEST_CASE("a replica counts only if it is running and can write") {
   CHECK(obstacles(seen, three).empty());
 }
 
+TEST_CASE("a group that no node runs any more is an obstacle until it is ignored") {
+  auto seen = placed();
+  seen.placement->apps["shop"].hosts.clear();
+  for (auto& node : seen.nodes) {
+    unregister(node, "a");
+    unregister(node, "shop:0");
+  }
+  CHECK(obstacles(seen, two) == "a unregistered, shop unregistered");
+  CHECK(obstacles(seen, {}, {"a"}) == "shop unregistered");
+  CHECK(obstacles(seen, two, {"a", "shop"}).empty());
+}
+
 TEST_CASE("an ignored group is skipped only while a running voter's program lacks it") {
   auto seen = placed();
   const auto group = GENERATE(as<std::string>{}, "a", "shop:0");

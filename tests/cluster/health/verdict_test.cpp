@@ -182,6 +182,22 @@ TEST_CASE("of two nodes that reject each other, the one outside the cluster is b
   CHECK_THAT(only_finding(seen), Contains("rejected: node 2 at h:2") && !Contains("node 1"));
 }
 
+TEST_CASE("after a rescue, no remedy starts a node that was given up") {
+  auto seen = healthy();
+  seen.nodes.resize(1);
+  seen.nodes[0].links.clear();
+  seen.unanswered = {"h:2 does not respond"};
+  const bool has_leader = GENERATE(true, false);
+  for (auto& [name, replica] : seen.nodes[0].replicas) {
+    replica.term = raft::term{raft::rescue_term_leap + 2};
+    replica.peers = raft::make_configuration({one});
+    replica.progress = {{one, {true, replica.last}}};
+    if (!has_leader) lose_leader(seen.nodes[0], name);
+  }
+  CHECK_THAT(lines_of(seen),
+             Contains("To replace it") && !Contains("systemctl start") && !Contains("start node"));
+}
+
 TEST_CASE("the nodes that a rescue gave up are blamed, although they have leaders") {
   auto seen = healthy();
   cut(seen, one, three);
