@@ -92,6 +92,7 @@ struct installed {
 struct log_compacted {
   raft::log_index index;
   std::uint64_t log_bytes = 0;
+  std::uint64_t state_bytes = 0;  ///< an estimate
 };
 
 /// The core asked to be woken about now.
@@ -128,6 +129,7 @@ struct compact_job {
   raft::group_id group;
   raft::log_index limit;
   member_actor member;
+  raft::log_index flush_to{};  ///< the state must be on disk up to here, too
 };
 
 /// Reads the whole state of a group; `done` is called once.

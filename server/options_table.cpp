@@ -207,7 +207,8 @@ const setting settings[] = {
      "log-entries-max",
      "N",
      "200000",
-     "compact a group's log when it has more entries than this; 5% of this number are kept",
+     "compact a group's log when it has more entries than this; 5% of this number are kept, and "
+     "those that another member is missing",
      number<&o::log_entries_max>,
      {.least = 1'000, .most = 1'000'000'000}},
     {logs,

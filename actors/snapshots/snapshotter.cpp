@@ -136,8 +136,8 @@ installed install(snapshotter_state& state, const install_job& job) {
 log_compacted compact(snapshotter_state& state, const compact_job& job) {
   auto& o = state.options;
   // When many groups compact at once, the first flush covers them all.
-  auto done =
-      o.states->durable_applied(job.group) >= job.limit ? persistence::status{} : o.states->flush();
+  const bool is_durable = o.states->durable_applied(job.group) >= std::max(job.limit, job.flush_to);
+  auto done = is_durable ? persistence::status{} : o.states->flush();
   auto index = job.limit;
   if (done.ok()) {
     index = std::min(index, o.states->durable_applied(job.group));
@@ -146,10 +146,11 @@ log_compacted compact(snapshotter_state& state, const compact_job& job) {
   if (persistence::is_shortage(done.code())) {
     log_warning("group {}: log compaction is postponed: {}", state.options.name_of(job.group),
                 done.message());
-    return {raft::log_index{}, o.log->bytes(job.group)};
+    index = {};
+  } else if (!done.ok()) {
+    o.fatal("compacting a log failed: " + persistence::with_remedy(done));
   }
-  if (!done.ok()) o.fatal("compacting a log failed: " + persistence::with_remedy(done));
-  return {index, o.log->bytes(job.group)};
+  return {index, o.log->bytes(job.group), o.states->estimated_bytes(job.group)};
 }
 
 snapshotter_actor::behavior_type make_snapshotter(snapshotter_pointer self,

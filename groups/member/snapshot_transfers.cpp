@@ -27,7 +27,10 @@ void snapshot_transfers::export_for(const std::vector<raft::snapshot_wanted>& wa
     for (const auto& w : wanted) replica_.core->snapshot_finished(w.to, false);
     return;
   }
-  for (const auto& w : wanted) behind_.push_back(w.to);
+  for (const auto& w : wanted) {
+    behind_.push_back(w.to);
+    compaction_.transfer_started(w.to, replica_.applied);
+  }
   start_export();
 }
 
@@ -53,6 +56,7 @@ void snapshot_transfers::exported(const actors::exported& e) {
   // The core then outputs an install_snapshot message for each of them, which comes to send().
   for (const auto to : std::exchange(behind_, {})) {
     if (export_) {
+      compaction_.transfer_started(to, export_->manifest.point.index);
       replica_.core->snapshot_ready(
           to, {export_->manifest.point, raft::bytes(std::string(export_->directory))});
     } else {
@@ -91,6 +95,7 @@ void snapshot_transfers::sent(const actors::snapshot_sent& s) {
 void snapshot_transfers::stop_sending() {
   for (const auto& [to, sender] : std::exchange(senders_, {})) replica_.release(sender);
   behind_.clear();
+  compaction_.leadership_ended();
 }
 
 // ---- receiving ---------------------------------------------------------------------------------
@@ -153,7 +158,7 @@ void snapshot_transfers::installed(const persistence::status& outcome) {
 
 void snapshot_transfers::applied(clock::time_point now) {
   compact_if_long();
-  if (!compaction_.start_sweep(replica_.facts(), now)) return;
+  if (!compaction_.start_sweep(now)) return;
   // The node's logs are too large together, and idle groups would not notice.
   for (const auto& entry : replica_.node.groups->all()) {
     replica_.node.wake_in_turn(entry);
@@ -161,8 +166,7 @@ void snapshot_transfers::applied(clock::time_point now) {
 }
 
 void snapshot_transfers::compact_if_long() {
-  compact_up_to(compaction_.start_if_long(*replica_.core, replica_.applied, replica_.facts(),
-                                          replica_.node.room->log_bytes_max()));
+  run(compaction_.start_if_long());
 }
 
 void snapshot_transfers::compact(const snapshot_request& r) {
@@ -173,21 +177,19 @@ void snapshot_transfers::compact(const snapshot_request& r) {
                           " snapshot requests are already pending",
                       {}});
   }
-  compact_up_to(compaction_.start_if_requested(*replica_.core, replica_.applied));
+  run(compaction_.start_if_requested());
 }
 
-void snapshot_transfers::compact_up_to(std::optional<raft::log_index> limit) const {
-  if (!limit) return;
-  actors::send(replica_.node.snapshotter,
-               actors::compact_job{replica_.spec.id, *limit, replica_.host.self});
+void snapshot_transfers::run(const std::optional<actors::compact_job>& job) const {
+  if (job) actors::send(replica_.node.snapshotter, *job);
 }
 
 void snapshot_transfers::compacted(const actors::log_compacted& c) {
   auto& core = *replica_.core;
   const auto before = core.first();
   core.compacted(c.index);
-  compaction_.finished(c.log_bytes);
-  compact_up_to(compaction_.start_if_requested(core, replica_.applied));
+  compaction_.finished(c);
+  run(compaction_.start_if_requested());
   // The log may have grown long again meanwhile, and the group may be idle from now on.
   if (core.first() > before) compact_if_long();
 }

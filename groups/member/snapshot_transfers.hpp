@@ -21,7 +21,7 @@ namespace troupe::groups {
 class snapshot_transfers {
  public:
   snapshot_transfers(replica_parts& replica, const cluster_agreement& agreement)
-      : replica_(replica), agreement_(agreement) {}
+      : replica_(replica), agreement_(agreement), compaction_(replica) {}
 
   // ---- sending, in the order of the calls -------------------------------------------------------
 
@@ -51,7 +51,7 @@ class snapshot_transfers {
 
   // ---- compacting -------------------------------------------------------------------------------
 
-  void loaded(std::uint64_t log_bytes) { compaction_.loaded(log_bytes, replica_.node.logs); }
+  void loaded(std::uint64_t log_bytes) { compaction_.loaded(log_bytes); }
   void appended(const raft::entries& entries) { compaction_.appended(entries); }
   void applied(clock::time_point now);
   void compact_if_long();
@@ -61,7 +61,7 @@ class snapshot_transfers {
  private:
   void start_export();
   [[nodiscard]] bool is_repair(const raft::message& message) const;
-  void compact_up_to(std::optional<raft::log_index> limit) const;
+  void run(const std::optional<actors::compact_job>& job) const;
 
   replica_parts& replica_;
   const cluster_agreement& agreement_;

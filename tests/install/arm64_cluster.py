@@ -13,6 +13,7 @@ from urllib.parse import quote, urlencode
 
 from cluster import KV, NAMING, TAKES_NO_SHARE, Cluster, Node
 from http_client import kv_target, naming_target
+from snapshot_test import compact_logs
 from waiting import wait_until
 
 APP = "/actors/v1/meters"
@@ -116,6 +117,7 @@ class MixedClusterTest(unittest.TestCase):
                     break
                 for _ in range(50):
                     write(leader, *next(self.inputs))
+                compact_logs([leader], group)
         self.start(node)
 
     def snapshots_installed(self, node: Node) -> list[str]:

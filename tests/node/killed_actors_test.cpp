@@ -214,6 +214,7 @@ TEST_CASE("a snapshot arrives though whoever it goes through ends while it is un
     o.log_entries_max = 50;
     o.log_entries_kept = 10;
     o.snapshot_bytes_per_second = 4U << 20U;
+    o.node_log_bytes_max = 1U << 20U;  // or the log would be kept for the follower
   });
   const auto away = c.a_follower();
   c.stop(away);

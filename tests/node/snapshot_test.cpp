@@ -84,6 +84,7 @@ TEST_CASE("a follower that was away longer than the log reaches back gets a snap
   cluster c(3, {"counter"}, [](node_options& o) {
     keep_short_logs(o);
     keep_leaders(o);
+    o.node_log_bytes_max = 1U << 10U;  // overrides what the follower needs
   });
   c.await_leader();
   add_ones(c.at(1), 20);
@@ -107,6 +108,55 @@ TEST_CASE("a follower that was away longer than the log reaches back gets a snap
     c.start(away);
     REQUIRE(
         eventually([&] { return cluster::same_content(c.at(away.value()), c.at(other.value())); }));
+  }
+}
+
+TEST_CASE("the leader and the other follower keep the entries that an absent follower is missing") {
+  cluster c(3, {"counter"}, [](node_options& o) {
+    keep_short_logs(o);
+    o.election_timeout = std::chrono::seconds(2);  // the election below waits for one or two
+  });
+  const auto leader = c.await_leader();
+  add_ones(c.at(leader.value()), 20);
+  const auto away = c.a_follower();
+  const raft::node_id other{6 - leader.value() - away.value()};
+  const auto core_of = [&](raft::node_id n) { return cluster::group_of(c.at(n.value())).core; };
+  c.stop(away);
+  const auto& links = *c.at(other.value()).inside().link_changes;
+  REQUIRE(eventually([&] { return !links.current().links[away].is_connected; }));
+  for (int i = 0; i < 5; ++i) add_ones(c.at(leader.value()), 200);
+  // The entry limit still flushes the state.
+  for (const auto n : {leader, other}) {
+    const auto& states = *c.at(n.value()).inside().states;
+    REQUIRE(eventually(
+        [&] { return states.durable_applied(codec::group_id_of("counter")).value() > 800; }));
+    CHECK(core_of(n).first.value() < 30);
+  }
+
+  c.stop(leader);
+  c.start(away);
+  REQUIRE(eventually([&] { return core_of(away).applied.value() > 1020; }));
+  CHECK(text_of(c.at(away.value()).group("counter").query("sum").get()) == "1020");
+  // The new leader has sent all entries, so nothing holds its log any more.
+  c.start(leader);
+  CHECK(eventually([&] { return core_of(c.await_leader()).first.value() > 500; }));
+}
+
+TEST_CASE("no replica keeps entries for a member that has missed more than the state's size") {
+  constexpr std::uint64_t limit = 256U << 10U;
+  cluster c(3, {"counter"}, [](node_options& o) {
+    keep_leaders(o);
+    o.log_bytes_max = limit;
+  });
+  auto& leader = c.at(c.await_leader().value());
+  c.stop(c.a_follower());
+  add_large(leader, "counter", 20);
+  // Nor do they start to keep entries again, which would be of no use to it.
+  for (int round = 0; round < 4; ++round) {
+    add_large(leader, "counter", 3);
+    for (const auto& running : c.nodes()) {
+      CHECK(eventually([&] { return log_bytes(*running.second, "counter") <= limit; }));
+    }
   }
 }
 

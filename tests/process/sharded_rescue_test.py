@@ -160,7 +160,7 @@ class ShardedRescueTest(unittest.TestCase):
         cluster.leader_of(DIRECTORY)
         with futures.ThreadPoolExecutor(8) as pool:
             def is_compacted():
-                list(pool.map(lambda _: post(behind, "/admin/v1/placement/pause", {}), range(100)))
+                list(pool.map(lambda _: post(behind, "/admin/v1/placement/pause", {}), range(999)))
                 return behind.group(DIRECTORY)["first"] > 100
 
             wait_until(is_compacted, "a compacted directory log")
@@ -169,7 +169,7 @@ class ShardedRescueTest(unittest.TestCase):
         return total
 
     def test_shards_that_the_directory_has_lost_are_kept_fail_a_backup_and_are_adopted(self):
-        flags = "--election-timeout-ms 600 --heartbeat-ms 60 --log-entries-max 1000".split()
+        flags = "--election-timeout-ms 600 --heartbeat-ms 60 --node-log-mib-max 1".split()
         cluster = self.enterContext(ShardedCluster(4, shards=0, flags=flags))
         Cluster.start(cluster)
         file = pathlib.Path(cluster.directory) / "backup"

@@ -3,12 +3,15 @@
 TROUPE_SNAPSHOT_ENTRIES says how many entries pass meanwhile: few in every run, 500000 on demand.
 """
 
+import contextlib
+import json
 import os
 import time
 import unittest
 
 from bulk import put_many
 from cluster import KV, Cluster
+from http_client import kv_target
 from load import Puts
 from waiting import wait_until
 
@@ -29,6 +32,16 @@ def contents_agree(nodes):
 
 def is_installed(node):
     return (node.group(KV) or {}).get("first", 0) > LOG_ENTRIES_MAX
+
+
+def compact_logs(nodes, group=KV):
+    """As an operator can. By itself, a node keeps the entries that an absent member is missing."""
+    body = json.dumps({"groupId": group, "command": "doSnapshot"})
+    for node in nodes:
+        with contextlib.closing(node.client()) as client:
+            answer = client.request("POST", "/nacos/v1/core/ops/raft", body,
+                                    {"Content-Type": "application/json"})
+        assert answer.json()["code"] == 200, answer.body
 
 
 class LongestBatch:
@@ -66,7 +79,9 @@ class SnapshotTest(unittest.TestCase):
         leader = cluster.leader_of(KV)
         put_many(leader.http_port, "bulk-", ENTRIES)
         cut_at = max(LOG_ENTRIES_MAX, ENTRIES - 2 * LOG_ENTRIES_MAX)
-        wait_until(lambda: leader.group(KV)["first"] > cut_at, "a log that is cut", LOAD_TIMEOUT_S)
+        others = [node for node in cluster.nodes if node is not away]
+        wait_until(lambda: compact_logs(others) or leader.group(KV)["first"] > cut_at,
+                   "a log that is cut", LOAD_TIMEOUT_S)
         return away
 
     def test_a_follower_catches_up_by_snapshot_under_load(self):
@@ -98,6 +113,26 @@ class SnapshotTest(unittest.TestCase):
                   f"the export; load {os.getloadavg()[0]:.1f} on {os.cpu_count()} cores")
             self.assertEqual(puts.missing_on(away), set())
             self.assertGreater(written, 0, "an export does not stop the leader")
+
+    def test_one_snapshot_suffices_although_many_times_the_entry_limit_is_written_meanwhile(self):
+        with Cluster(3, ["--log-entries-max", "1000", "--snapshot-mib-per-second", "1"]) as cluster:
+            cluster.start()
+            leader = cluster.leader_of(KV)
+            away = next(node for node in cluster.nodes if node is not leader)
+            away.kill()
+            with contextlib.closing(leader.client()) as client:
+                for i in range(16):
+                    answer = client.request("PUT", kv_target(f"large-{i}"), os.urandom(1 << 19))
+                    self.assertEqual(answer.status, 200, answer.body)
+            last = leader.group(KV)["last"]
+            wait_until(lambda: compact_logs([leader]) or leader.group(KV)["first"] > last,
+                       "a compacted log")
+            away.start()
+            wait_until(lambda: f"group {KV}: snapshot at index" in leader.log.read_text(),
+                       "the export")
+            put_many(leader.http_port, "bulk-", 6000)
+            wait_until(lambda: contents_agree(cluster.nodes), "equal contents", LOAD_TIMEOUT_S)
+            self.assertEqual(away.log.read_text().count(f"group {KV}: installing a snapshot"), 1)
 
     def test_a_follower_killed_while_it_installs_starts_cleanly(self):
         with Cluster() as cluster:

@@ -245,7 +245,7 @@ class WorkerOperationsTest(unittest.TestCase):
         self.assert_counts(second, 7)
 
     def test_a_rescue_adopts_an_app_that_the_directory_has_lost(self):
-        cluster = self.begin(4, is_placed=True, flags=["--log-entries-max", "1000"])
+        cluster = self.begin(4, is_placed=True, flags=["--node-log-mib-max", "1"])
         behind, holder, *lost = cluster.nodes
         self.move(cluster, DIRECTORY, [1, 3, 4])
         behind.kill()
@@ -268,7 +268,7 @@ class WorkerOperationsTest(unittest.TestCase):
         cluster.leader_of(DIRECTORY)
         with futures.ThreadPoolExecutor(8) as pool:
             def is_compacted():
-                list(pool.map(lambda _: post(behind, "/admin/v1/placement/pause", {}), range(100)))
+                list(pool.map(lambda _: post(behind, "/admin/v1/placement/pause", {}), range(999)))
                 return behind.group(DIRECTORY)["first"] > 100
 
             wait_until(is_compacted, "a compacted directory log")

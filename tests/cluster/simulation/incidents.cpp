@@ -38,8 +38,9 @@ bool roll_out(cluster& c, const program& next, duration wait, const names& ignor
 }
 
 /// Only if that loses no acknowledged write.
-void destroy_safely(cluster& c, node_id id) {
-  require(can_stop(c, id, patience), "can-stop rejects node " + to_string(id) + " without cause");
+void destroy_safely(cluster& c, node_id id, const names& ignored = {}) {
+  require(can_stop(c, id, patience, ignored),
+          "can-stop rejects node " + to_string(id) + " without cause");
   c.destroy(id);
 }
 
@@ -217,7 +218,7 @@ void removed_processor(cluster& c) {
   const auto& voters = state->groups.at(state->group_ids.at("orders")).settled_voters;
   // Its repair after an earlier incident was cut short, so it has no voter to spare.
   if (voters.size() < 3) return;
-  destroy_safely(c, c.w.one_of({voters.begin(), voters.end()}));
+  destroy_safely(c, c.w.one_of({voters.begin(), voters.end()}), {"orders"});
   if (c.w.below(2) != 0) return;
   // The operator removes the lost node, and then wants the processor back.
   const auto lost = *c.destroyed.begin();
