@@ -24,7 +24,7 @@ from link import Link  # noqa: E402
 APP, KIND, LEDGER, LOCKS = "books", "tenant", "ledger", "nacos_lock"
 TENANTS = (f"{KIND}:a", f"{KIND}:b")
 LISTS = (LEDGER, *TENANTS)
-JOURNALS = (f"{APP}/journal/a", f"{APP}/journal/b")
+JOURNALS = {f"{APP}/journal/c": f"{APP}:0", f"{APP}/journal/a": f"{APP}:1"}  # with their shards
 TARGETS = (KV, *LISTS, *JOURNALS)
 TOKEN = re.compile(rb"<(w\d+-\d+)>")  # the first number is the target's position in TARGETS
 PAUSE_S = 0.1

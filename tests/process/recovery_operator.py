@@ -16,7 +16,7 @@ from recovery_history import NOT_APPLIED, Discard, NewGroups, Read, Restore
 from waiting import wait_until
 
 # The targets that each --group selects. None stands for a command without that option.
-SELECTIONS = {None: TARGETS, KV: (KV,), LEDGER: (LEDGER,), KIND: TENANTS, APP: JOURNALS,
+SELECTIONS = {None: TARGETS, KV: (KV,), LEDGER: (LEDGER,), KIND: TENANTS, APP: tuple(JOURNALS),
               **{tenant: (tenant,) for tenant in TENANTS}}
 NIGHTLY = "nightly.backup"
 BALLAST = "#" * 700_000
@@ -361,7 +361,10 @@ class Operator:
     def get_past_crash(self, verb, target, choice):
         """The command crashes some or all replicas, so the others may acknowledge it."""
         nodes = choice.sample(self.cluster.nodes, len(self.cluster.nodes))
-        healthy_count = choice.choice([0, 1, 2])
+        if choice.random() < 0.7:  # only a healthy leader acknowledges it
+            leader = self.cluster.leader_of(JOURNALS.get(target, target))
+            nodes.sort(key=lambda node: node is not leader)
+        healthy_count = choice.choice([0, 1, 1, 2])
         healthy, faulty = nodes[:healthy_count], nodes[healthy_count:]
         absent = healthy[:choice.choice([0, 1])]
         disturb = self.commands.disturbance(choice, kinds=(None, "interrupt"))
@@ -403,6 +406,6 @@ class Operator:
         self.get_past_crash("skip", choice.choice(LISTS), choice)
 
     def set_aside(self, choice):
-        target = choice.choice(JOURNALS)
+        target = choice.choice(list(JOURNALS))
         self.get_past_crash("set-aside", target, choice)
         self.commands.repeat("actor", "resume", *target.split("/"))
