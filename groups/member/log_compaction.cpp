@@ -51,7 +51,7 @@ void log_compaction::resize(std::uint64_t log_bytes, std::uint64_t weight) {
 
 void log_compaction::set_kept_for(std::optional<lag_cause> cause) {
   set_part(total_->kept_weight, kept_weight_, cause ? weight_ : 0);
-  set_part(total_->transfer_weight, transfer_weight_, cause == lag_cause::transfer ? weight_ : 0);
+  set_part(total_->transfer_weight, transfer_weight_, cause > lag_cause::absent ? weight_ : 0);
 }
 
 // ---- the other members -------------------------------------------------------------------------
@@ -137,6 +137,7 @@ std::optional<actors::compact_job> log_compaction::start_if_long() {
   if (!decided.kept_for || !is_flush_due()) return std::nullopt;
   auto job = start(raft::log_index{}, members);
   job.flush_to = replica_.applied;
+  was_flush_ = true;
   return job;
 }
 
@@ -156,6 +157,7 @@ actors::compact_job log_compaction::start(raft::log_index limit,
     absences_[member.id].given_up_at = links[member.id].changed_at;
   }
   is_running_ = true;
+  was_flush_ = false;
   flushed_to_ = replica_.applied;
   unflushed_bytes_ = 0;
   return {replica_.spec.id, limit, replica_.host.self};

@@ -49,6 +49,8 @@ class log_compaction {
   /// True if the caller must wake the node's replicas, because the logs exceed the node's limit
   /// and the long ones may be idle. For one caller per second.
   [[nodiscard]] bool start_sweep(clock::time_point now);
+  /// Whether the latest job only flushed the state.
+  [[nodiscard]] bool was_flush() const { return was_flush_; }
   /// Responds to the requests that this compaction served.
   void finished(const actors::log_compacted& outcome);
 
@@ -73,6 +75,7 @@ class log_compaction {
 
   const replica_parts& replica_;
   bool is_running_ = false;
+  bool was_flush_ = false;
   /// They need the next compaction: a running one may have started before the latest entry.
   std::vector<snapshot_request> waiting_;
   std::vector<snapshot_request> served_;  ///< by the running compaction

@@ -32,9 +32,11 @@ class log_measure {
 
   [[nodiscard]] bool keeps_entries_of(const member_lag& member) const {
     if (next(member.holds) < log_.first) return false;  // it needs a snapshot in any case
-    if (is_crowded_out(member.cause)) return false;
     const auto missing = bytes_after(member.holds);
-    if (member.cause == lag_cause::streaming && missing <= streamed_bytes_max) return true;
+    if (member.cause == lag_cause::streaming && missing <= streamed_bytes_max) {
+      return !is_crowded_out(member.cause, missing);
+    }
+    if (is_crowded_out(member.cause, log_.weight)) return false;
     if (log_.bytes > disk_share_) return false;
     if (member.cause == lag_cause::transfer || !log_.state_bytes) return true;
     // `missing` is an estimate, and the log may have been nearly full when the member left. So the
@@ -53,12 +55,12 @@ class log_measure {
     return log_.bytes > bytes_max() || log_.weight > node_share_;
   }
 
-  /// The shares leave half of the node's limit to the logs that are kept for members. Transfers
-  /// compete only with each other for it.
-  [[nodiscard]] bool is_crowded_out(lag_cause cause) const {
+  /// The shares leave half of the node's limit to the logs that are kept for members. Members that
+  /// are receiving data compete only with each other for it.
+  [[nodiscard]] bool is_crowded_out(lag_cause cause, std::uint64_t wanted) const {
     const auto others =
-        cause == lag_cause::transfer ? node_.others_transfer_weight : node_.others_kept_weight;
-    return log_.weight > node_share_ && others + log_.weight > limits_.node_bytes_max / 2;
+        cause == lag_cause::absent ? node_.others_kept_weight : node_.others_transfer_weight;
+    return log_.weight > node_share_ && others + wanted > limits_.node_bytes_max / 2;
   }
 
   /// Assumes that the entries are equally large.

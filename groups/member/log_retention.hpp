@@ -58,7 +58,7 @@ struct node_logs {
   std::uint64_t replicas = 1;
   std::uint64_t bytes = 0;
   std::uint64_t weight = 0;
-  /// Of the other replicas' logs that are kept for a member, and for a transfer in particular.
+  /// Of the other replicas' logs that are kept for a member, and for one that is not absent.
   std::uint64_t others_kept_weight = 0;
   std::uint64_t others_transfer_weight = 0;
 };

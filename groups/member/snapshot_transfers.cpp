@@ -191,7 +191,7 @@ void snapshot_transfers::compacted(const actors::log_compacted& c) {
   compaction_.finished(c);
   run(compaction_.start_if_requested());
   // The log may have grown long again meanwhile, and the group may be idle from now on.
-  if (core.first() > before) compact_if_long();
+  if (core.first() > before || compaction_.was_flush()) compact_if_long();
 }
 
 }  // namespace troupe::groups

@@ -99,6 +99,17 @@ TEST_CASE("retention: at the node's limit, unneeded logs go first and transfers 
   CHECK(left * 1'024 * s.node.replicas < s.limits.node_bytes_max / 2);
 }
 
+TEST_CASE("retention: logs that are kept for an absent node do not displace a healthy follower") {
+  situation s(10);
+  s.node = {.replicas = 5'000,
+            .bytes = 4'100 * mib,
+            .weight = 4'100 * mib,
+            .others_kept_weight = 4'000 * mib};
+  CHECK(s.keeps_all_for(lag_cause::streaming));
+  s.node.others_transfer_weight = s.node.others_kept_weight;
+  CHECK_FALSE(s.keeps_all_for(lag_cause::streaming));
+}
+
 TEST_CASE("retention: the node's limit applies to a log's weight") {
   situation s(2'000);
   s.log.weight = s.node.weight = 4'097 * mib;
