@@ -148,21 +148,23 @@ raft::node_id cluster_agreement::blocked_voter() const {
 }
 
 void cluster_agreement::watch_replies() {
-  constexpr std::chrono::seconds warning_interval{10};
+  // Longer than a peer takes to give up a dead connection.
+  constexpr std::chrono::seconds report_after{10};
   const auto blocked = blocked_voter();
   replica_.core->replies_blocked(!blocked.is_none());
   if (blocked.is_none()) {
-    warns_at_ = clock::time_point::max();
+    blocked_since_.reset();
+    why_blocked_.clear();
     return;
   }
-  const auto now = clock::now();
-  if (now >= warns_at_) {
-    actors::log_warning(
-        "node {} accepts connections but sends nothing to this node, which does not vote without "
-        "its reply; let it connect to this node, or stop it",
-        to_string(blocked));
-  }
-  if (now >= warns_at_ || warns_at_ == clock::time_point::max()) warns_at_ = now + warning_interval;
+  const auto now = replica_.host.system->clock().now();
+  if (!blocked_since_) blocked_since_ = now;
+  if (now - *blocked_since_ < report_after) return;
+  auto why = "node " + to_string(blocked) +
+             " accepts connections but sends nothing to this node, which does not vote without "
+             "its reply; let it connect to this node, or stop it";
+  if (why != why_blocked_) actors::log_warning("{}", why);
+  why_blocked_ = std::move(why);
 }
 
 void cluster_agreement::flushed() {

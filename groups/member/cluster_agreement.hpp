@@ -11,6 +11,7 @@
 
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "codec/feature.hpp"
 #include "groups/member/level_agreement.hpp"
@@ -50,6 +51,8 @@ class cluster_agreement {
   /// Records that a copied log has caught up, if it has. After a restart, also tells the core
   /// whether a voter's reply is blocked.
   void flushed();
+  /// Why the replica does not vote, if a voter's reply has been blocked for long; otherwise empty.
+  [[nodiscard]] const std::string& why_blocked() const { return why_blocked_; }
 
   // ---- the feature level ------------------------------------------------------------------------
 
@@ -70,7 +73,8 @@ class cluster_agreement {
   void watch_replies();
 
   replica_parts& replica_;
-  clock::time_point warns_at_ = clock::time_point::max();  ///< about a blocked reply
+  std::optional<clock::time_point> blocked_since_;
+  std::string why_blocked_;
   replica_start start_;
   raft::configuration logged_initial_;  ///< empty if the log no longer begins at index 1
   std::shared_ptr<const persistence::group_state> data_;
