@@ -5,7 +5,7 @@ import contextlib
 import pathlib
 import time
 
-from cluster import Cluster
+from cluster import KV, Cluster
 from programs import program
 from sharded_cluster import PLACEMENT
 from waiting import PATIENCE_S, wait_until
@@ -106,6 +106,16 @@ class RecoveryCluster(Cluster):
             wait_until(is_clear, what, PATIENCE_S, POLL_S)
         except AssertionError as failure:
             raise AssertionError("\n  ".join([str(failure), *found[:8]])) from None
+
+    def wait_connected(self, nodes):
+        """Until each of them reaches exactly these nodes."""
+        def unconnected():
+            for node in nodes:
+                view = node.get_json(f"/admin/v1/groups/{KV}/rescue") or {}
+                if set(view.get("reached", [])) != {each.id for each in nodes}:
+                    yield f"node {node.id}: {view}"
+
+        self.wait_without(unconnected, "connected nodes")
 
     def wait_all_ready(self):
         self.wait_without(lambda: [f"node {node.id}: {node.readiness_text()}"

@@ -318,9 +318,12 @@ class Operator:
         # Later writes reach a survivor, or are not acknowledged.
         self.history.append(Discard(TARGETS, begin, self.now(), since=self.replicated))
         self.bring_back(stale)
+        # --yes gives up every node that is down, so all survivors must run until it has decided.
+        survivors = self.cluster.others(*lost)
+        self.cluster.wait_connected(survivors)
+        kinds = (None, "interrupt", "kill" if len(survivors) == 1 else "interrupt")
         self.commands.repeat("rescue", "--yes",
-                             meanwhile=self.commands.disturbance(
-                                 choice, self.cluster.others(*lost), (None, "interrupt", "kill")))
+                             meanwhile=self.commands.disturbance(choice, survivors, kinds))
         self.wait_for_clients(2)
         for node in lost:
             self.bring_back(node)
