@@ -9,6 +9,7 @@
 #include "codec/short_listing.hpp"
 #include "codec/unnamed_group.hpp"
 #include "persistence/wording.hpp"
+#include "raft/rescue.hpp"
 
 namespace troupe::groups {
 
@@ -192,10 +193,13 @@ std::vector<std::string> shards_to_unmark(const restore_plan& plan) {
 
 std::string stranded_group(const std::string& name, const raft::configuration& peers,
                            const std::vector<raft::node_id>& reached) {
-  const bool is_alone = peers.voters.size() == 1 && peers.members().size() > 1;
-  if (!is_alone || placement::has(reached, peers.voters.front())) return {};
-  return "node " + to_string(peers.voters.front()) + " is the only voter of group " + name +
-         ", as during a restore, and is down: start it, or if it is permanently lost, run " +
+  // A restore passes through joint configurations, and may promote the voters one by one.
+  if (!peers.is_joint() && peers.learners.empty()) return {};
+  auto down = peers.members();
+  std::erase_if(down, [&](auto id) { return !peers.is_voter(id) || placement::has(reached, id); });
+  if (down.empty() || raft::has_quorum_without(peers, down)) return {};
+  return "node " + to_string(down.front()) + " is down, and group " + name +
+         " needs its vote, as during a restore: start it, or if it is permanently lost, run " +
          persistence::worded("troupectl rescue", "rescue_cluster()") + ". Then repeat the restore";
 }
 

@@ -81,7 +81,7 @@ std::vector<std::string> shards_in(const restore_plan& plan);
 /// Those whose marks are finished at the end: all but the apps that are only partly restored.
 std::vector<std::string> shards_to_unmark(const restore_plan& plan);
 
-/// What to do if the only voter in `peers` has learners, as during a restore, and is not among the
+/// What to do if `peers` has learners or is joint, as during a restore, and has no quorum among the
 /// sorted nodes `reached`. Otherwise empty.
 std::string stranded_group(const std::string& name, const raft::configuration& peers,
                            const std::vector<raft::node_id>& reached);

@@ -284,6 +284,8 @@ raft::expected<placed_groups, error> restorer::admit(
   if (!placed) return placed;
   const auto independent = independent_groups(wanted);
   if (!is_placed) {
+    // A share's coordinator has asked all nodes.
+    if (placed_) failed.merge(stranded_among({independent.begin(), independent.end()}, true));
     std::vector<restored_group> groups;
     const std::set<std::string_view> chosen(placed->groups.begin(), placed->groups.end());
     for (const auto& g : known.groups) {
@@ -772,7 +774,7 @@ bool restorer::is_latest(const restore_plan& plan) {
   if (plan.number == 0 || !marks_) return true;
   const auto highest = marks_->highest(shards_in(plan));
   if (!highest) wait_for_shards(plan, highest.error());
-  if (highest && *highest > plan.number) give_way(plan, taken_over);
+  if (highest && *highest > plan.number) give_way(taken_over);
   return highest && *highest <= plan.number;
 }
 
@@ -802,20 +804,18 @@ bool restorer::keeps_hold(const restore_plan& plan) {
   }
   const auto& hold = (*state)->hold;
   if (placed_ && hold.supersedes({node_->inside().facts->self, {}, plan.hold})) {
-    give_way(plan, std::string(taken_over) + "; restore the groups that it did not have again");
+    give_way(std::string(taken_over) + "; restore the groups that it did not have again");
     return false;
   }
   // A coordinator that is still at work holds the groups again, and resends the share.
   if (!placed_ && (hold.number != plan.hold || hold.groups.empty())) {
-    give_way(plan, "the hold on this node's share has ended");
+    give_way("the hold on this node's share has ended");
     return false;
   }
   return true;
 }
 
-void restorer::give_way(const restore_plan& plan, const std::string& why) {
-  actors::log_warning("restoring a backup: {}{}", why,
-                      plan.resumes_placement ? "; afterwards run: troupectl placement resume" : "");
+void restorer::give_way(const std::string& why) {
   phase_ = phase::giving_way;
   gives_way_for_ = why;
 }
@@ -830,6 +830,8 @@ milliseconds restorer::reopen_groups(restore_plan& plan) {
   }
   discard_accepted();
   report(restore_state::failed, gives_way_for_);
+  actors::log_warning("restoring a backup: {}{}", gives_way_for_,
+                      plan.resumes_placement ? "; afterwards run: troupectl placement resume" : "");
   return {};
 }
 

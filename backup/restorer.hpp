@@ -96,9 +96,8 @@ class restorer {
   /// The plan of the last restore that this node completed. Each of its groups had the backup's
   /// hash at the index `at`. Reads the disk.
   [[nodiscard]] std::optional<restore_plan> last_plan() const;
-  /// About this node's replicas of the groups. Error refused: the only voter of one that is not of
-  /// a kind is down. Unless `origin` is empty (see restore_plan), also the errors of
-  /// check_groups_are_empty().
+  /// About this node's replicas of the groups. Error refused: a fixed group or shard is stranded.
+  /// Unless `origin` is empty (see restore_plan), also the errors of check_groups_are_empty().
   [[nodiscard]] error objection_to(const std::vector<std::string>& groups,
                                    const std::string& origin);
   /// The results of stranded_group() that are not empty, for the groups of kinds or the others.
@@ -171,7 +170,7 @@ class restorer {
   /// Gives way if the plan's hold is over. False also while that is unknown.
   [[nodiscard]] bool keeps_hold(const restore_plan& plan);
   /// The restore fails once the voters that this node has demoted are back.
-  void give_way(const restore_plan& plan, const std::string& why);
+  void give_way(const std::string& why);
   std::chrono::milliseconds reopen_groups(restore_plan& plan);
   void discard_accepted();
   [[nodiscard]] node_status status_now();

@@ -251,6 +251,20 @@ TEST_CASE("restore plan: an app with a failed shard keeps its marks, and one wit
   CHECK(groups::shards_to_unmark(plan) == std::vector<std::string>{"shop:0", "shop:1", "mail:0"});
 }
 
+TEST_CASE("restore plan: it asks for a rescue wherever the loss of its node leaves no quorum") {
+  const std::vector survivors{node(2), node(3)};
+  const auto needs_rescue = [&survivors](const raft::configuration& peers) {
+    return groups::stranded_group("a", peers, survivors).find("rescue") != std::string::npos;
+  };
+  auto all = group_of("a").core.peers;
+  CHECK_FALSE(needs_rescue(all));
+  CHECK(needs_rescue(raft::make_configuration({node(1)}, survivors)));
+  CHECK(needs_rescue(raft::make_configuration({node(1), node(2)}, {node(3)})));
+  CHECK_FALSE(needs_rescue(raft::make_configuration({node(2)}, {node(1), node(3)})));
+  all.outgoing = {node(1)};
+  CHECK(needs_rescue(all));
+}
+
 TEST_CASE("restore plan: it does not wait for a voter that an operator has removed") {
   auto now = group_of("a").core;
   now.peers = raft::make_configuration({node(1)}, {node(2)});
