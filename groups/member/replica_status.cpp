@@ -73,9 +73,10 @@ group_status replica_status::describe(clock::time_point now) const {
 
 void replica_status::count_led_entries() const {
   if (!counted_ || replica_.applied <= *counted_) return;
-  actors::add_to_kind(replica_.spec.app,
-                      {.committed = replica_.applied.value() - counted_->value()});
-  counted_ = replica_.applied;
+  // Only a leap (raft/rescue.hpp) covers this many indexes, and it would swamp the kind's counter.
+  constexpr std::uint64_t leap_min = std::uint64_t{1} << 32U;
+  const auto count = distance(*std::exchange(counted_, replica_.applied), replica_.applied);
+  if (count < leap_min) actors::add_to_kind(replica_.spec.app, {.committed = count});
 }
 
 std::string replica_status::why_not_loaded(const founding_status& founding) const {
