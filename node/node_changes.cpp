@@ -137,14 +137,18 @@ void node::add_node(raft::node_id id, const std::string& address, std::chrono::m
 
 void node::remove_node(raft::node_id id, std::chrono::milliseconds timeout,
                        std::function<void(error)> done) {
-  const auto step = [this, id](const auto& then) { remove_once(*this, id, then); };
+  const auto step = [this, id](const auto& then) {
+    const auto why = groups::check_no_unregistered(*this, id);
+    why.code == error_code::ok ? remove_once(*this, id, then) : then(why);
+  };
   repeat_for(*this, timeout, step, std::move(done));
 }
 
 void node::replace_node(raft::node_id id, const std::string& address,
                         std::chrono::milliseconds timeout, std::function<void(error)> done) {
   const auto step = [this, id, address](const auto& then) {
-    groups::replace_node(*this, id, address, then);
+    const auto why = groups::check_no_unregistered(*this, id);
+    why.code == error_code::ok ? groups::replace_node(*this, id, address, then) : then(why);
   };
   repeat_for(*this, timeout, step, std::move(done));
 }
@@ -157,13 +161,11 @@ std::future<error> node::enable_placement(const placement_options& options,
 
 std::future<error> node::add_node(raft::node_id id, const std::string& address,
                                   std::chrono::milliseconds timeout) {
-  return watched_future::of<error>(
-      [&](const auto& done) { add_node(id, address, timeout, done); });
+  return watched_future::of<error>([&](const auto& done) { add_node(id, address, timeout, done); });
 }
 
 std::future<error> node::remove_node(raft::node_id id, std::chrono::milliseconds timeout) {
-  return watched_future::of<error>(
-      [&](const auto& done) { remove_node(id, timeout, done); });
+  return watched_future::of<error>([&](const auto& done) { remove_node(id, timeout, done); });
 }
 
 std::future<error> node::replace_node(raft::node_id id, const std::string& address,

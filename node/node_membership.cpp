@@ -77,9 +77,8 @@ class node_change : public std::enable_shared_from_this<node_change> {
                                 nodes().remembered()[id_].birth == record_->description.storage_id);
     // A node that has not registered may have connected all the same, and then some peers expect
     // that disk. Only one that the directory's group has yet to add is known to have none.
-    const bool is_being_added =
-        !record_->has_registered() &&
-        !nodes().configuration_of(placement::directory_group).contains(id_);
+    const bool is_being_added = !record_->has_registered() &&
+                                !nodes().configuration_of(placement::directory_group).contains(id_);
     if (is_running || is_being_added) return add();
     if (!rejects_address()) remove_record();
   }
@@ -186,6 +185,34 @@ class node_change : public std::enable_shared_from_this<node_change> {
 void add_node(node& via, raft::node_id id, std::string address, std::function<void(error)> done) {
   std::make_shared<node_change>(via.inside(), id, std::move(address), std::move(done))
       ->read_then(&node_change::add);
+}
+
+error check_no_unregistered(node& via, raft::node_id id, const std::set<std::string>& ignored) {
+  const auto& parts = via.inside();
+  if (!parts.cluster) return {};
+  // The directory cannot tell these, because it keeps the record of one that was removed.
+  std::set<std::string> owners;
+  for (const auto& group : parts.stored->unregistered()) {
+    if (group.stored.app.empty()) owners.insert(group.stored.name);
+  }
+  parts.cluster->read([&](const placement::directory& state) {
+    for (const auto& [group_id, group] : state.groups) {
+      if (group.is_shard()) owners.insert(group.app);
+    }
+    std::erase_if(owners, [&](const std::string& owner) {
+      const auto* const app = placement::lookup(state.apps, owner);
+      const auto runs = [&](const auto& node) {
+        return app ? node.second.has_app(*app) : node.second.description.supported.contains(owner);
+      };
+      return !state.nodes.contains(id) || ignored.contains(owner) ||
+             std::ranges::any_of(state.nodes, runs);
+    });
+  });
+  if (owners.empty()) return {};
+  return {error_code::refused,
+          "no node runs " + *owners.begin() +
+              ", so its stored data is not copied to new nodes: add it again, or remove it",
+          {}};
 }
 
 void remove_node(node& via, raft::node_id id, std::function<void(error)> done) {

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <functional>
+#include <set>
 #include <string>
 
 #include "raft/types.hpp"
@@ -21,6 +22,10 @@ namespace troupe::groups {
 
 /// Succeeds once the node is a member of the directory's group. It need not be running yet.
 void add_node(node& via, raft::node_id id, std::string address, std::function<void(error)> done);
+
+/// Call it before the next two. Error refused: a group, app or kind that is not `ignored` has data,
+/// but no node runs it. Nothing copies that data, so it would be lost with its nodes.
+error check_no_unregistered(node& via, raft::node_id id, const std::set<std::string>& ignored = {});
 
 /// Drains the node, and succeeds once it has left the cluster, or if it is unknown. The caller
 /// checks first whether the drain can finish (placement::check_drain).

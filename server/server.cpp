@@ -172,12 +172,8 @@ http::placement_source placement_source_of(const std::shared_ptr<node>& running)
   from.replace_node = [running](auto id, auto address, auto done) {
     groups::replace_node(*running, id, std::move(address), std::move(done));
   };
-  from.unregistered = [running] {
-    std::vector<std::string> names;
-    for (const auto& group : running->inside().stored->unregistered()) {
-      names.push_back(group.stored.name);
-    }
-    return names;
+  from.check_removal = [running](auto id, const auto& ignored) {
+    return groups::check_no_unregistered(*running, id, ignored);
   };
   return from;
 }

@@ -47,7 +47,8 @@ struct restore_options {
 /// a kind's group needs only a majority. Errors: invalid_argument, unknown_group (a processor or
 /// kind is not added), refused, storage_failed. After no_leader, the groups that the message names
 /// are not restored; repeat the call for them. After change_pending, another restore is running, or
-/// this one has taken longer than `timeout` and goes on; repeat the call to wait.
+/// this one has taken longer than `timeout` and goes on; repeat the call to wait. After an
+/// incomplete backup is restored, refused names the shards that it has no data of.
 error restore(node& on, const std::string& file, const restore_options& options = {});
 
 /// A restored app of durable actors is stopped, because the cluster that it was saved from may

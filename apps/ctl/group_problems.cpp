@@ -97,8 +97,7 @@ outcome check_no_unregistered(const session& s, const std::vector<std::string>& 
 void add_ignore_option(CLI::App& app, std::vector<std::string>& ignored) {
   app.add_option("--ignore", ignored, "unregistered apps or groups that may be lost: a,b")
       ->delimiter(',')
-      ->allow_extra_args(false)
-      ->envname("TROUPE_IGNORE");
+      ->allow_extra_args(false);
 }
 
 std::string problem_line(const shown_problem& problem) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "cluster/health/checks.hpp"
 #include "raft/rescue.hpp"
@@ -144,13 +145,20 @@ std::string advice_on_given_up() {
 }
 
 void check_endpoints(const survey& seen, const cluster_picture& cluster, findings& out) {
+  const auto is_absent_member = [&cluster](const auto& node) {
+    return node.second.state != node_state::up && !may_be_given_up(cluster, node.first);
+  };
+  const bool may_list_given_up =
+      may_be_given_up(cluster) &&
+      std::cmp_greater(seen.unanswered.size(),
+                       std::ranges::count_if(cluster.states(), is_absent_member));
   for (const auto& why : seen.unanswered) {
     // A member that is down has a finding of its own, which says to start it.
-    out.push_back({kind_named("endpoint"), why,
-                   remedy(may_be_given_up(cluster)
-                              ? "correct --endpoints; " + advice_on_given_up()
-                              : "correct --endpoints, or run on that machine: systemctl start "
-                                "troupe")});
+    out.push_back(
+        {kind_named("endpoint"), why,
+         remedy(may_list_given_up ? "correct --endpoints; " + advice_on_given_up()
+                                  : "correct --endpoints, or run on that machine: systemctl start "
+                                    "troupe")});
   }
   for (const auto& [host, why] : seen.unresolved) {
     out.push_back({kind_named("unresolved_name"),

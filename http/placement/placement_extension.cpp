@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "cluster/placement/wording.hpp"
-#include "codec/backup_format.hpp"
 #include "http/placement/placement_description.hpp"
 #include "http/placement/placement_metrics.hpp"
 #include "http/wire/json_answer.hpp"
@@ -259,25 +258,6 @@ handler membership_change(const source_ptr& from, const placement_source::node_c
   };
 }
 
-/// A stored group, app or kind that no node runs and that the query does not ignore; else empty.
-std::string unregistered_owner(const placement_source& from, const parameters& query) {
-  std::set<std::string> owners;
-  for (const auto& group : from.unregistered()) owners.emplace(codec::app_of_shard(group));
-  for (const auto& [name, value] : query.all()) {
-    if (name == "ignore") owners.erase(value);
-  }
-  from.directory->read([&](const placement::directory& state) {
-    std::erase_if(owners, [&](const std::string& owner) {
-      const auto* const app = placement::lookup(state.apps, owner);
-      return std::ranges::any_of(state.nodes, [&](const auto& node) {
-        return app ? node.second.has_app(*app) : node.second.description.supported.contains(owner);
-      });
-    });
-  });
-  return owners.empty() ? std::string() : *owners.begin();
-}
-
-/// Nothing copies an unregistered group, so it would be lost with the nodes that have it.
 handler node_removal(const source_ptr& from, const placement_source::node_change& change) {
   return [from, next = membership_change(from, change)](const exchange_ptr& call,
                                                         const std::string& id) {
@@ -285,12 +265,15 @@ handler node_removal(const source_ptr& from, const placement_source::node_change
     if (!query.add_form(call->request().query)) {
       return call->respond(invalid_argument("query: has a malformed percent-encoding"));
     }
-    const bool can_tell = from->directory && from->unregistered;
-    const auto owner = can_tell ? unregistered_owner(*from, query) : std::string();
-    if (owner.empty()) return next(call, id);
-    const auto why = "no node runs " + owner +
-                     ", so its stored data is not copied to new nodes: remove it, or add ?ignore=";
-    call->respond(answer_of({error_code::refused, why + owner, {}}));
+    std::set<std::string> ignored;
+    for (const auto& [name, value] : query.all()) {
+      if (name == "ignore") ignored.insert(value);
+    }
+    const raft::node_id node{parse_number(id, 1, INT64_MAX).value_or(0)};
+    auto why = from->check_removal ? from->check_removal(node, ignored) : error{};
+    if (why.code == error_code::ok) return next(call, id);
+    why.message += "; or name it in ?ignore=";
+    call->respond(answer_of(why));
   };
 }
 

@@ -7,8 +7,8 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
-#include <vector>
 
 #include "cluster/directory/cluster_directory.hpp"
 #include "cluster/placement/planner/reports.hpp"
@@ -29,8 +29,8 @@ struct placement_source {
   node_change add_node;
   node_change remove_node;
   node_change replace_node;
-  /// The groups that this node stores without a processor. May be null.
-  std::function<std::vector<std::string>()> unregistered;
+  /// See groups::check_no_unregistered. May be null.
+  std::function<error(raft::node_id, const std::set<std::string>& ignored)> check_removal;
 };
 
 extension placement_extension(placement_source from);

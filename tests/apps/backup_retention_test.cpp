@@ -33,4 +33,14 @@ TEST_CASE("a kind's groups may come and go between backups, but not all at once"
   CHECK(lasting_names(head) == head.groups);
 }
 
+TEST_CASE("an incomplete backup does not replace one with a tenant that it has no state of") {
+  const auto at = [](const char* name, std::uint64_t index) {
+    return saved_group{{name, raft::log_index{index}, {}}, 0, 0, false, true};
+  };
+  const std::vector then{at("t:a", 9), at("t:b", 9), at("t:failed", 0)};
+  CHECK(has_all_of({at("t:a", 9), at("t:b", 10)}, then));
+  CHECK_FALSE(has_all_of({at("t:a", 9), at("t:b", 0)}, then));
+  CHECK_FALSE(has_all_of({at("t:a", 9)}, then));
+}
+
 }  // namespace troupe::apps::backup_retention_test

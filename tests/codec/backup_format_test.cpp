@@ -156,8 +156,8 @@ TEST_CASE("backup: unregistered groups are listed in a field that older readers 
 
 TEST_CASE("backup: a newer format is rejected with its version number") {
   auto file = saved();
-  file[11] = 5;
-  CHECK(read(file).find("has format 5, and this program reads up to 4") != std::string::npos);
+  file[11] = 6;
+  CHECK(read(file).find("has format 6, and this program reads up to 5") != std::string::npos);
 }
 
 TEST_CASE("backup: an app with shards makes it format 2, which lists the app after the groups") {

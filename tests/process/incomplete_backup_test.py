@@ -52,7 +52,7 @@ class IncompleteBackupTest(unittest.TestCase):
         back_up(0, series, "--keep", "2")
         self.assertEqual(in_series(), [(4, "backup"), (5, "backup")])
 
-    def restore_incomplete(self, cluster):
+    def restore_incomplete(self, cluster, is_shard_lost=False):
         """Returns a new cluster with a backup of what is left of this one, and its warnings."""
         file = pathlib.Path(cluster.directory) / "backup"
         done = cluster.try_ctl("backup", file, timeout="5")
@@ -61,7 +61,9 @@ class IncompleteBackupTest(unittest.TestCase):
         cluster.kill_all()
         new = self.enterContext(ShardedCluster(1, cluster.shards))
         new.start()
-        new.ctl("restore", f"{file}.incomplete")
+        restored = new.try_ctl("restore", f"{file}.incomplete")
+        self.assertEqual(restored.returncode, 3 if is_shard_lost else 0, restored.stderr)
+        self.assertEqual(b"saved without data" in restored.stderr, is_shard_lost)
         new.ctl("app", "start", "bank")
         return new, done.stderr.decode()
 
@@ -95,7 +97,7 @@ class IncompleteBackupTest(unittest.TestCase):
         wait_until(lambda: survivor.group(name)["applied"] >= commit, f"all of {name}")
         for node in map(cluster.node, lost):
             node.kill()
-        new, warnings = self.restore_incomplete(cluster)
+        new, warnings = self.restore_incomplete(cluster, is_shard_lost=True)
         self.assertIn("no running node has any of its data", warnings)
         left = bank.audit(new.nodes[0])["balance"]
         self.assertTrue(0 < left < total, left)

@@ -53,7 +53,7 @@ class TimeTest(LeasesCase):
         cluster.nodes[1].kill()
         self.ctl(cluster, "group", "call", ACME, "acquire short bob 500")
         self.assertEqual(self.await_changes(cluster, 2), ["3 expired short bob"])
-        self.assertEqual(self.holder(cluster, "long"), "ann 1")
+        self.assertRegex(self.holder(cluster, "long"), r"^ann \d+$")
 
     def test_reset_time_lets_leases_end_again_after_all_clocks_were_ahead(self):
         cluster = self.make("a")
@@ -76,7 +76,7 @@ class TimeTest(LeasesCase):
         old.start()
         self.ctl(old, "group", "create", ACME)
         self.ctl(old, "group", "call", ACME, "acquire day ann 86400000")
-        self.ctl(old, "group", "call", ACME, "acquire week ann 604800000")
+        token = self.ctl(old, "group", "call", ACME, "acquire week ann 604800000")
         path, _ = self.back_up(old)
         new = self.make()
         for node in new.nodes:
@@ -84,7 +84,7 @@ class TimeTest(LeasesCase):
         new.start()
         self.ctl(new, "restore", path)
         self.assertEqual(self.await_changes(new, 2), ["3 expired day ann"])
-        self.assertEqual(self.holder(new, "week"), "ann 2")
+        self.assertEqual(self.holder(new, "week"), f"ann {token}")
 
 
 class RequestsTest(LeasesCase):
@@ -97,7 +97,8 @@ class RequestsTest(LeasesCase):
         written = request(node, "POST", f"{GROUPS}{exact}/command", "acquire door ann 3600000")
         query = f"{GROUPS}{exact}/query?text=holder+door"
         index = int(written.headers["Troupe-Index"])
-        self.assertEqual(request(node, "GET", f"{query}&after={index - 1}").body, b"ann 1")
+        self.assertEqual(request(node, "GET", f"{query}&after={index - 1}").body,
+                         b"ann " + written.body)
         self.assertEqual(request(node, "GET", f"{query}&after=x").status, 400)
         self.ctl(cluster, "group", "query", exact, "holder door", "--after=-1", code=2)
         idle = request(node, "GET", f"{query}&after={index + 100}&timeout_ms=100")
@@ -197,7 +198,7 @@ class ZonesTest(LeasesCase):
         wait_until(lambda: b"no other node is in a zone that the kind allows"
                    in ctl(cluster.nodes[0].http_address, "doctor").stdout, "the finding")
         self.assertEqual(self.placed(cluster)["voters"], [1, 2, 3])
-        self.assertEqual(self.holder(cluster, "door"), "ann 1")
+        self.assertRegex(self.holder(cluster, "door"), r"^ann \d+$")
         cluster.kill_all()
 
         new = self.start_placed()

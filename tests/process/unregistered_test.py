@@ -2,9 +2,11 @@
 
 import contextlib
 import json
+import os
 import pathlib
 import shutil
 import unittest
+from unittest import mock
 
 from backup_schedule_test import AUTH
 from cluster import KV, TAKES_NO_SHARE, Cluster
@@ -12,6 +14,7 @@ from ctl import ctl, ctl_json
 from metrics_test import scraped
 from port_forward import port_forward
 from programs import program
+from sharded_cluster import ShardedCluster
 from waiting import wait_until
 
 GROUP = "orders"
@@ -71,6 +74,8 @@ class UnregisteredTest(unittest.TestCase):
     def test_no_node_is_given_up_unless_the_group_is_ignored(self):
         cluster = self.start_with_writes(3)
         restart(cluster, cluster.nodes, has_processor=False)
+        with mock.patch.dict(os.environ, TROUPE_IGNORE=GROUP):
+            self.assertEqual(ctl(cluster.endpoints(), "member", "replace", "3").returncode, 1)
         for command in "node can-stop 3", "member replace 3", "member remove 3":
             done = ctl(cluster.endpoints(), *command.split())
             self.assertEqual(done.returncode, 1, command)
@@ -78,9 +83,26 @@ class UnregisteredTest(unittest.TestCase):
         ctl_json(cluster.endpoints(), "placement", "enable")
         with contextlib.closing(cluster.nodes[0].client()) as client:
             refusal = client.request("POST", "/admin/v1/nodes/3/replace")
-        self.assertIn(f"ignore={GROUP}".encode(), refusal.body)
+        self.assertIn(f"no node runs {GROUP}".encode(), refusal.body)
         for command in "node can-stop 3 --wait 30s", "member replace 3":
             ctl_json(cluster.endpoints(), *command.split(), "--ignore", GROUP)
+
+    def test_a_node_without_a_replica_knows_of_an_unregistered_app_too(self):
+        cluster = self.enterContext(ShardedCluster(4, shards=1))
+        cluster.start()
+        cluster.enable_placement()
+        cluster.wait_settled()
+        voters = cluster.shard_groups()["bank"]["voters"]
+        asked, = (node for node in cluster.nodes if node.id not in voters)
+        cluster.kill_all()
+        for node in cluster.nodes:
+            node.prefix.append("BANK_SHARDS=0")
+        Cluster.start(cluster)
+        wait_until(lambda: (shown := asked.get_json("/admin/v1/placement")) and
+                   not shown["apps"][0]["nodes"], "no node registers the app")
+        with contextlib.closing(asked.client()) as client:
+            refusal = client.request("POST", f"/admin/v1/nodes/{voters[0]}/replace")
+        self.assertIn(b"no node runs bank", refusal.body)
 
     def test_a_group_is_reported_and_removed_only_once_all_nodes_agree(self):
         cluster = self.start_with_writes(3)

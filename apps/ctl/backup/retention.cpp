@@ -47,4 +47,11 @@ bool is_ahead(const std::vector<saved_group>& then, const std::vector<saved_grou
   return std::ranges::any_of(is_kept, [](const auto& each) { return !each.second; });
 }
 
+bool has_all_of(const std::vector<saved_group>& now, const std::vector<saved_group>& then) {
+  std::map<std::string_view, raft::log_index> present;
+  for (const auto& saved : now) present[saved.group.name] = saved.group.index;
+  return std::ranges::all_of(
+      then, [&](const saved_group& old) { return old.group.index <= present[old.group.name]; });
+}
+
 }  // namespace troupe::apps

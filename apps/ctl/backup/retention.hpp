@@ -20,4 +20,8 @@ bool covers(const std::vector<std::string>& newer, const std::vector<std::string
 /// ones count as lost only if none of the kind is left.
 bool is_ahead(const std::vector<saved_group>& then, const std::vector<saved_group>& now);
 
+/// Whether `now` has every group that `then` has a state of, at that index or a later one. Unlike
+/// in is_ahead(), a kind's group that is missing counts, because `now` may be incomplete.
+bool has_all_of(const std::vector<saved_group>& now, const std::vector<saved_group>& then);
+
 }  // namespace troupe::apps

@@ -59,7 +59,7 @@ void delete_superseded(const std::vector<std::pair<std::uint64_t, std::string>>&
   for (const auto& [number, path] : old) {
     if (!is_incomplete(path)) return;
     const auto then = groups_in(path);
-    if (then && !is_ahead(*then, now)) ::unlink(path.c_str());
+    if (then && has_all_of(now, *then)) ::unlink(path.c_str());
   }
 }
 

@@ -8,6 +8,7 @@
 #include "apps/ctl/group_change.hpp"
 #include "apps/ctl/placement/reasons.hpp"
 #include "apps/ctl/shown_text.hpp"
+#include "codec/group_name.hpp"
 #include "http/wire/text_forms.hpp"
 
 namespace troupe::apps {
@@ -124,10 +125,18 @@ outcome complete_node_change(session& s, const char* method, std::uint64_t id,
   }
 }
 
-bool has_caught_up(const json& placement, std::uint64_t id) {
+/// The directory keeps the record of a group that no program has any more. So only the groups that
+/// are `running` on a member count.
+bool has_caught_up(const json& placement, const json& running, std::uint64_t id) {
+  const auto is_running = [&running](const json& name) {
+    return cell(name) == codec::directory_group_name ||
+           std::any_of(running.begin(), running.end(),
+                       [&name](const json& group) { return group.at("name") == name; });
+  };
   const auto& groups = placement.at("groups");
-  return std::all_of(groups.begin(), groups.end(), [id](const json& group) {
-    return !group.at("app").is_null() || has_id(group.at("caught_up"), id);
+  return std::all_of(groups.begin(), groups.end(), [&](const json& group) {
+    return !group.at("app").is_null() || has_id(group.at("caught_up"), id) ||
+           !is_running(group.at("name"));
   });
 }
 
@@ -136,7 +145,9 @@ outcome await_node(session& s, std::uint64_t id) {
   for (; clock::now() < deadline; std::this_thread::sleep_for(survey_interval)) {
     const auto placement = send_for_json(s, {"GET", "/admin/v1/placement", {}, {}});
     if (!placement) return raft::unexpected(placement.error());
-    if (has_caught_up(*placement, id)) return {};
+    const auto listing = send_for_json(s, {"GET", "/admin/v1/groups?kinds=summary", {}, {}});
+    if (!listing) return raft::unexpected(listing.error());
+    if (has_caught_up(*placement, listing->at("groups"), id)) return {};
   }
   return raft::unexpected(rejection_of(s, id).value_or(
       failure{exit_unreachable, node_text(id) +

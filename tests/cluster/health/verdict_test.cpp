@@ -198,6 +198,16 @@ TEST_CASE("after a rescue, no remedy starts a node that was given up") {
              Contains("To replace it") && !Contains("systemctl start") && !Contains("start node"));
 }
 
+TEST_CASE("a member that is down is to be started, also long after a rescue") {
+  auto seen = healthy();
+  for (auto& node : seen.nodes) {
+    for (auto& [name, replica] : node.replicas) replica.term = raft::term{raft::rescue_term_leap};
+  }
+  kill(seen, three);
+  seen.unanswered = {"h:3 does not respond"};
+  CHECK_THAT(lines_of(seen), Contains("start node 3") && !Contains("rescue"));
+}
+
 TEST_CASE("the nodes that a rescue gave up are blamed, although they have leaders") {
   auto seen = healthy();
   cut(seen, one, three);
