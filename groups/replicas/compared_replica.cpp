@@ -17,6 +17,13 @@ void compared_replica::check(clock::time_point now) {
   if (round_) round_->is_check = true;
 }
 
+void compared_replica::recheck(clock::time_point now) {
+  if (!refresh() || round_) return;
+  if (hashes_.empty()) return check(now);
+  begin_reading({start_, {{hashes_.back().index, hashes_.back().term}, nullptr}}, false, now);
+  round_->is_check = true;
+}
+
 void compared_replica::compare(comparison_done done) {
   if (next_callers_.size() < callers_max) return next_callers_.push_back(std::move(done));
   done(raft::unexpected(error{error_code::overloaded,
@@ -85,7 +92,7 @@ clock::time_point compared_replica::advance(clock::time_point now) {
 
 void compared_replica::conclude(const collected_hashes& found) {
   record_verdict(*entry_, found, same_at_);
-  if (found.are_all_equal()) same_at_ = found.own.content.index;
+  if (found.are_voters_equal()) same_at_ = found.own.content.index;
 }
 
 bool compared_replica::refresh() {
@@ -167,7 +174,7 @@ void compared_replica::evaluate(const hash_replies& replies, clock::time_point n
     return;
   }
   const auto members = entry_->monitor()->facts().members;
-  collected_hashes found{{hashes_.back(), entry_->copied_at()}, members.members().size()};
+  collected_hashes found{io_.self, {hashes_.back(), entry_->copied_at()}, members};
   for (const auto& [node, r] : replies) {
     if (r.progress == hash_progress::needs_data) found.awaiting_data = node;
     if (r.progress != hash_progress::done || !members.contains(node)) continue;

@@ -55,6 +55,9 @@ class compared_replica {
 
   /// The periodic check. Does nothing during a round.
   void check(clock::time_point now);
+  /// As check(), but polls with the latest hash if there is one. It reads again only if a member
+  /// has passed that index without a hash.
+  void recheck(clock::time_point now);
   /// Compares at a new entry, after the round in progress, which callers thus cannot starve.
   void compare(comparison_done done);
   /// The replica has applied a `compare` entry.

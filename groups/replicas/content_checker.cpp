@@ -17,8 +17,6 @@ namespace {
 /// Between two checks of the same group, and of any two groups.
 constexpr std::chrono::milliseconds same_group_pause{5'000};
 constexpr std::chrono::milliseconds next_group_pause{200};
-/// The checks of other groups between two checks of one that has stopped.
-constexpr std::int64_t checks_per_recheck = same_group_pause / next_group_pause;
 constexpr int pause_per_reading = 200;
 /// A slice that takes longer was interrupted, for example because the process was paused.
 constexpr std::chrono::milliseconds slice_time_max{50};
@@ -175,10 +173,11 @@ class content_checker::worker {
     for (const auto& in : arrived.inputs) {
       if (auto* const r = woken(in.entry, now)) in.handle(*r);
     }
+    if (now >= recheck_at_) recheck_stopped(now);
     if (now >= check_at_) check_next(now);
     if (now >= rests_until_) advance_next(now);
-    return due_.empty() ? check_at_
-                        : std::min(check_at_, std::max(rests_until_, first_due()->second));
+    const auto next = std::min(check_at_, recheck_at_);
+    return due_.empty() ? next : std::min(next, std::max(rests_until_, first_due()->second));
   }
 
   /// replica_for(), for an input.
@@ -226,15 +225,15 @@ class content_checker::worker {
     std::erase_if(due_, [this](const auto& each) { return !replicas_.contains(each.first); });
   }
 
-  /// Only a comparison resumes a group that has no majority, and a pass over thousands of groups
-  /// takes an hour.
-  void put_stopped_groups_first() {
-    checks_until_recheck_ = checks_per_recheck;
+  /// Only a comparison resumes a group that has no majority, and a pass over large or many groups
+  /// takes an hour. So these wait neither for their turn nor for the pause after reading.
+  void recheck_stopped(clock::time_point now) {
+    recheck_at_ = now + same_group_pause;
     for (const auto& entry : node_.groups->all()) {
       const auto differs = entry->differs();
       if (!differs || !differs->has_no_majority) continue;
-      left_.push_back(entry->id());
-      ++checks_until_recheck_;
+      if (!codec::supports(entry->level(), codec::feature::comparison_entries)) continue;
+      if (auto* const r = woken(entry, now)) r->recheck(now);
     }
   }
 
@@ -242,7 +241,6 @@ class content_checker::worker {
     if (left_.empty()) begin_pass();
     check_at_ = now + pause_;
     if (left_.empty() || !snapshotter_job_.expired()) return;
-    if (--checks_until_recheck_ <= 0) put_stopped_groups_first();
     const auto entry = node_.groups->find(left_.back());
     left_.pop_back();
     if (!entry || !entry->monitor()->facts().members.contains(node_.facts->self)) return;
@@ -266,8 +264,9 @@ class content_checker::worker {
                                     [this, entry](const collected_hashes& found) {
                                       if (auto* const r = replica_for(entry)) r->conclude(found);
                                     }),
-          {{{own->point.index, own->point.term, own->compared_hash()}, entry->copied_at()},
-           entry->monitor()->facts().members.members().size()});
+          {node_.facts->self,
+           {{own->point.index, own->point.term, own->compared_hash()}, entry->copied_at()},
+           entry->monitor()->facts().members});
       ask_members(*entry, content_question, raft::bytes(entry->name()), content_timeout, all,
                   [](collected_hashes& found, raft::node_id node, const result& r) {
                     if (is_lack_of_data(r)) found.awaiting_data = node;
@@ -286,9 +285,9 @@ class content_checker::worker {
   std::map<raft::group_id, compared_replica> replicas_;
   due_times due_;                     ///< of the replicas that have work
   std::vector<raft::group_id> left_;  ///< of this pass over the groups
-  std::int64_t checks_until_recheck_ = checks_per_recheck;
   std::chrono::milliseconds pause_{};
   clock::time_point check_at_;
+  clock::time_point recheck_at_ = check_at_;
   clock::time_point paid_until_{};  ///< the end of the pause for what the checks have read
   clock::time_point rests_until_{};
   std::weak_ptr<int> snapshotter_job_;  ///< expires when it is handled or dropped

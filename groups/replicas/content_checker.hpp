@@ -7,7 +7,8 @@
 //
 //   blocks   its own thread, for one slice of a state at a time
 //   bound    32 pinned states, beyond which a replica skips a comparison; 4,096 queued requests;
-//            between two groups a pause of 200 times the reading time, at least 200 ms
+//            between two groups a pause of 200 times the reading time, at least 200 ms;
+//            a group that has stopped polls its members every 5 s regardless
 #pragma once
 
 #include <memory>

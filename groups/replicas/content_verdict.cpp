@@ -5,6 +5,7 @@
 
 #include "actors/logging.hpp"
 #include "codec/feature.hpp"
+#include "raft/quorum.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -13,15 +14,25 @@ bool is_same_entry(const replica& one, const replica& other) {
   return one.content.index == other.content.index && one.content.term == other.content.term;
 }
 
+/// Those with the same applied index as this replica, which is included if it votes.
+std::vector<other_replica> compared_voters(const collected_hashes& found) {
+  auto all = found.others;
+  all.push_back({found.self, found.own});
+  std::erase_if(all, [&found](const other_replica& each) {
+    return !found.members.is_voter(each.node) || !is_same_entry(each.held, found.own);
+  });
+  return all;
+}
+
 /// A replica that was found wrong stays so until it is replaced or found correct.
 void record_difference(group_entry& entry, const collected_hashes& found, raft::log_index same_at) {
-  const auto& [own, members, others, awaiting_data] = found;
-  const auto nodes = differing(own, others);
+  const auto& own = found.own;
+  const auto nodes = differing(own, found.others);
+  const auto all = weigh(found, same_at);
   if (nodes.empty()) {
-    if (agreeing(own, others) * 2 > members) entry.set_differs(std::nullopt);
+    if (all == verdict_on_data::right) entry.set_differs(std::nullopt);
     return;
   }
-  const auto all = weigh(own, others, members, same_at);
   // Below level 2 no replica watch rebuilds a replica, and the hashes also cover the responses in
   // sessions, which may differ.
   const bool can_rebuild = codec::supports(entry.level(), codec::feature::replica_rebuilds);
@@ -29,8 +40,10 @@ void record_difference(group_entry& entry, const collected_hashes& found, raft::
   const auto known = entry.differs();
   if (known && (known->is_ours || known->has_no_majority) && all == verdict_on_data::open) return;
   const bool is_ours = all == verdict_on_data::wrong;
-  // Any of the replicas may be the wrong one, also if a missing member could decide it.
-  const bool has_no_majority = can_rebuild && all == verdict_on_data::open;
+  // Any of the replicas may be the wrong one, also if a missing member could decide it. A learner
+  // that differs stops only itself.
+  const bool is_disputed = !differing(own, compared_voters(found)).empty();
+  const bool has_no_majority = can_rebuild && is_disputed && all == verdict_on_data::open;
   const difference now{own.content.index, is_ours, has_no_majority};
   if (known == now) return;
   entry.set_differs(now);
@@ -51,24 +64,33 @@ std::vector<raft::node_id> differing(const replica& own, const std::vector<other
   return found;
 }
 
-std::size_t agreeing(const replica& own, const std::vector<other_replica>& others) {
-  const auto agrees = [&](const other_replica& o) {
-    return is_same_entry(o.held, own) && o.held.content.hash == own.content.hash;
-  };
-  return 1 + static_cast<std::size_t>(std::count_if(others.begin(), others.end(), agrees));
+bool collected_hashes::agrees(raft::node_id node) const {
+  return node == self || std::ranges::any_of(others, [&](const other_replica& o) {
+           return o.node == node && is_same_entry(o.held, own) &&
+                  o.held.content.hash == own.content.hash;
+         });
 }
 
-verdict_on_data weigh(const replica& own, const std::vector<other_replica>& others,
-                      std::size_t members, raft::log_index same_at) {
-  std::map<std::uint64_t, std::size_t> witnesses;
-  const auto receive = [&](const replica& held) {
-    if (is_same_entry(held, own) && held.copied_at <= same_at) ++witnesses[held.content.hash];
-  };
-  receive(own);
-  for (const auto& other : others) receive(other.held);
-  for (const auto& [hash, count] : witnesses) {
-    if (count * 2 <= members) continue;
-    return hash == own.content.hash ? verdict_on_data::right : verdict_on_data::wrong;
+bool collected_hashes::are_all_equal() const {
+  return std::ranges::all_of(members.members(), [this](auto node) { return agrees(node); });
+}
+
+bool collected_hashes::are_voters_equal() const {
+  return std::ranges::all_of(members.members(),
+                             [this](auto node) { return !members.is_voter(node) || agrees(node); });
+}
+
+verdict_on_data weigh(const collected_hashes& found, raft::log_index same_at) {
+  const auto voters = compared_voters(found);
+  std::map<std::uint64_t, raft::votes> witnesses;
+  for (const auto& [node, held] : voters) {
+    if (held.copied_at <= same_at || differing(held, voters).empty()) {
+      witnesses[held.content.hash].record(node, true);
+    }
+  }
+  for (const auto& [hash, votes] : witnesses) {
+    if (votes.result(found.members) != raft::vote_result::won) continue;
+    return hash == found.own.content.hash ? verdict_on_data::right : verdict_on_data::wrong;
   }
   return verdict_on_data::open;
 }

@@ -14,6 +14,14 @@ using namespace std::chrono_literals;
 using groups::compared_replica;
 using raft::log_index;
 
+raft::configuration with_learners(std::uint64_t voters, std::uint64_t learners) {
+  raft::configuration all;
+  for (std::uint64_t id = 1; id <= voters + learners; ++id) {
+    (id <= voters ? all.voters : all.learners).emplace_back(id);
+  }
+  return all;
+}
+
 struct trio {
   struct member {
     raft::node_id id;
@@ -31,16 +39,19 @@ struct trio {
       return {entry->monitor()->facts().start, {{log_index{applied}, raft::term{1}}, view}};
     }
     [[nodiscard]] bool is_wrong() const { return entry->differs() && entry->differs()->is_ours; }
+    [[nodiscard]] bool has_stopped() const {
+      return entry->differs() && entry->differs()->has_no_majority;
+    }
   };
 
-  trio() {
-    for (std::uint64_t id = 1; id <= 3; ++id) {
-      auto& m = members.emplace_back(member{raft::node_id{id}});
+  /// The members are nodes 1 to N.
+  explicit trio(const raft::configuration& all = with_learners(3, 0)) {
+    for (const auto id : all.members()) {
+      auto& m = members.emplace_back(member{id});
       m.entry->agreed(codec::group_level::level_5);
-      m.entry->monitor()->record([](actors::replica_facts& f) {
+      m.entry->monitor()->record([&all](actors::replica_facts& f) {
         f.is_loading = false;
-        f.members =
-            raft::make_configuration({raft::node_id{1}, raft::node_id{2}, raft::node_id{3}});
+        f.members = all;
       });
       start(m);
     }
@@ -248,6 +259,85 @@ TEST_CASE("a replica that waits to be rebuilt does not stop the others") {
   });
   t.check(0);
   CHECK_FALSE(t.members[0].entry->differs());
+}
+
+TEST_CASE("two of three voters decide a difference whatever a learner holds") {
+  trio t(with_learners(3, 1));
+  const auto learner = GENERATE(as<std::string>{}, "down", "empty", "copy", "wrong");
+  t.members[3].is_down = learner == "down";
+  t.members[3].entry->set_lacks_data(learner == "empty");
+  if (learner == "copy") t.members[3].entry->copied(log_index{1});
+  if (learner == "wrong") t.members[3].state.apply({{"dz", "wrong"}});
+  t.members[2].state.apply({{"dz", "wrong"}});
+  t.check(0);
+  CHECK(t.members[2].is_wrong());
+  CHECK(t.members[3].is_wrong() == (learner == "wrong"));
+  for (const auto& m : t.members) CHECK_FALSE(m.has_stopped());
+}
+
+TEST_CASE("a learner that differs from the voters is rebuilt and stops none of them") {
+  trio t(with_learners(GENERATE(1U, 2U, 3U), 1));
+  if (GENERATE(false, true)) {
+    for (auto& m : t.members) m.entry->copied(log_index{1});
+  }
+  t.members.back().state.apply({{"dz", "wrong"}});
+  t.check(0);
+  for (const auto& m : t.members) {
+    CHECK(m.is_wrong() == (&m == &t.members.back()));
+    CHECK_FALSE(m.has_stopped());
+  }
+}
+
+TEST_CASE("a learner that differs from the only voter that responds stops only itself") {
+  trio t(with_learners(3, 1));
+  t.members[1].is_down = t.members[2].is_down = true;
+  t.members[3].state.apply({{"dz", "wrong"}});
+  t.check(0);
+  CHECK_FALSE(t.members[0].has_stopped());
+  CHECK(t.members[3].has_stopped());
+}
+
+TEST_CASE("copies that were found equal count although a learner is down") {
+  trio t(with_learners(3, 1));
+  t.members[3].is_down = true;
+  for (auto& m : t.members) m.entry->copied(log_index{1});
+  t.check(0);
+  t.members[2].state.apply({{"dz", "wrong"}});
+  t.check(2);
+  CHECK(t.members[2].is_wrong());
+}
+
+TEST_CASE("in a joint configuration a difference is decided by a majority of both sets") {
+  auto joint = with_learners(3, 0);
+  joint.outgoing = {raft::node_id{1}, raft::node_id{2}, raft::node_id{4}};
+  trio t(joint);
+  const std::size_t down = GENERATE(1U, 3U);
+  t.members[down].is_down = true;
+  t.members[2].state.apply({{"dz", "wrong"}});
+  t.check(0);
+  CHECK(t.members[2].is_wrong() == (down == 3));
+  CHECK(t.members[0].has_stopped() == (down == 1));
+}
+
+TEST_CASE("a recheck resumes a stopped replica, and reads only if a member has passed its hash") {
+  trio t;
+  const bool has_passed = GENERATE(false, true);
+  t.fill(8);
+  t.members[1].is_down = true;
+  t.members[2].state.apply({{"dz", "wrong"}});
+  t.check(0);
+  const auto recheck = [&t] {
+    t.members[0].replica->recheck(t.now);
+    CHECK(t.members[0].pinned.expired());
+    t.run(3s);
+  };
+  recheck();
+  REQUIRE(t.members[0].has_stopped());
+  if (has_passed) t.log.push_back(false);
+  t.members[1].is_down = false;
+  recheck();
+  CHECK_FALSE(t.members[0].has_stopped());
+  CHECK(std::ranges::count(t.log, true) == (has_passed ? 1 : 0));
 }
 
 }  // namespace compared_replica_test

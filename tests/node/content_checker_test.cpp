@@ -10,6 +10,7 @@
 #include "groups/replicas/control.hpp"
 #include "persistence/database/rocks_pointer.hpp"
 #include "tests/actors/actor_fixture.hpp"
+#include "tests/actors/memory_disk.hpp"
 
 namespace content_checker_test {
 
@@ -20,6 +21,15 @@ namespace {
 
 groups::replica at(std::uint64_t index, std::uint64_t hash, std::uint64_t copied_at = 0) {
   return {{raft::log_index{index}, raft::term{1}, hash}, raft::log_index{copied_at}};
+}
+
+/// For node 1, in a group whose voters are nodes 1 to `voters`.
+groups::verdict_on_data verdict_of(const groups::replica& own,
+                                   const std::vector<groups::other_replica>& others,
+                                   std::uint64_t voters, raft::log_index same_at) {
+  groups::collected_hashes found{raft::node_id{1}, own, {}, others};
+  for (std::uint64_t id = 1; id <= voters; ++id) found.members.voters.emplace_back(id);
+  return groups::weigh(found, same_at);
 }
 
 /// A nondeterministic processor: replicas write different data.
@@ -59,10 +69,11 @@ struct checker_rig {
     for (std::uint64_t n = 2; n <= 6; ++n) links->put(raft::node_id{n}, spawn_link(t, link));
     add(entry, level);
     const auto snapshotter = t.keep(t.system->spawn(
-        [](actors::snapshotter_actor::pointer) -> actors::snapshotter_actor::behavior_type {
+        [this](actors::snapshotter_actor::pointer) -> actors::snapshotter_actor::behavior_type {
           return {[](const actors::export_job&) {}, [](const actors::install_job&) {},
                   [](const actors::compact_job&) {},
-                  [](const actors::content_job& job) {
+                  [this](const actors::content_job& job) {
+                    t.spend(reading_time);
                     persistence::content found;
                     found.point.index = raft::log_index{7};
                     found.point.term = raft::term{1};
@@ -86,6 +97,7 @@ struct checker_rig {
     directory->put(group);
   }
 
+  std::chrono::seconds reading_time{};  ///< below level 5
   std::shared_ptr<told_link> link = std::make_shared<told_link>();
   std::shared_ptr<groups::local_groups> directory = std::make_shared<groups::local_groups>();
   std::shared_ptr<actors::peer_links> links = std::make_shared<actors::peer_links>();
@@ -110,13 +122,13 @@ TEST_CASE("a replica is wrong when a majority agrees on different data") {
   const raft::node_id three{3};
   using verdict = groups::verdict_on_data;
   const raft::log_index never;
-  CHECK(groups::weigh(at(7, 1), {{two, at(7, 2)}, {three, at(7, 2)}}, 3, never) == verdict::wrong);
-  CHECK(groups::weigh(at(7, 1), {{two, at(7, 1)}, {three, at(7, 2)}}, 3, never) == verdict::right);
-  CHECK(groups::weigh(at(7, 1), {{two, at(7, 1)}}, 3, never) == verdict::right);
+  CHECK(verdict_of(at(7, 1), {{two, at(7, 2)}, {three, at(7, 2)}}, 3, never) == verdict::wrong);
+  CHECK(verdict_of(at(7, 1), {{two, at(7, 1)}, {three, at(7, 2)}}, 3, never) == verdict::right);
+  CHECK(verdict_of(at(7, 1), {{two, at(7, 1)}}, 3, never) == verdict::right);
   // One against one, or two that disagree with each other, proves nothing.
-  CHECK(groups::weigh(at(7, 1), {{two, at(7, 2)}}, 2, never) == verdict::open);
-  CHECK(groups::weigh(at(7, 1), {{two, at(7, 2)}, {three, at(7, 3)}}, 3, never) == verdict::open);
-  CHECK(groups::weigh(at(7, 1), {{two, at(8, 2)}, {three, at(8, 2)}}, 3, never) == verdict::open);
+  CHECK(verdict_of(at(7, 1), {{two, at(7, 2)}}, 2, never) == verdict::open);
+  CHECK(verdict_of(at(7, 1), {{two, at(7, 2)}, {three, at(7, 3)}}, 3, never) == verdict::open);
+  CHECK(verdict_of(at(7, 1), {{two, at(8, 2)}, {three, at(8, 2)}}, 3, never) == verdict::open);
 }
 
 TEST_CASE("a copied replica does not count against the others until all have been equal") {
@@ -125,15 +137,11 @@ TEST_CASE("a copied replica does not count against the others until all have bee
   using verdict = groups::verdict_on_data;
   const raft::log_index never;
   // Node 3 got its state from node 2, which may be the wrong one.
-  CHECK(groups::weigh(at(7, 1), {{two, at(7, 2)}, {three, at(7, 2, 5)}}, 3, never) ==
-        verdict::open);
-  CHECK(groups::weigh(at(7, 2), {{two, at(7, 1)}, {three, at(7, 2, 5)}}, 3, never) ==
-        verdict::open);
-  CHECK(groups::weigh(at(7, 2, 5), {{two, at(7, 1)}, {three, at(7, 2)}}, 3, never) ==
-        verdict::open);
+  CHECK(verdict_of(at(7, 1), {{two, at(7, 2)}, {three, at(7, 2, 5)}}, 3, never) == verdict::open);
+  CHECK(verdict_of(at(7, 2), {{two, at(7, 1)}, {three, at(7, 2, 5)}}, 3, never) == verdict::open);
+  CHECK(verdict_of(at(7, 2, 5), {{two, at(7, 1)}, {three, at(7, 2)}}, 3, never) == verdict::open);
   const raft::log_index later{6};
-  CHECK(groups::weigh(at(7, 1), {{two, at(7, 2)}, {three, at(7, 2, 5)}}, 3, later) ==
-        verdict::wrong);
+  CHECK(verdict_of(at(7, 1), {{two, at(7, 2)}, {three, at(7, 2, 5)}}, 3, later) == verdict::wrong);
 }
 
 TEST_CASE("no hash is requested below the feature level that supports the request") {
@@ -324,22 +332,27 @@ TEST_CASE("two replicas that differ stop until the third returns or an operator 
   CHECK(eventually([&] { return cluster::same_content(c.at(1), c.at(3)); }));
 }
 
-TEST_CASE("a group that has stopped is checked again before a long pass ends") {
-  checker_rig r(codec::group_level::level_1);
-  for (int i = 0; i < 200; ++i) {
-    const auto name = "other" + std::to_string(i);
-    r.add(std::make_shared<groups::group_entry>(name, codec::group_id_of(name)),
-          codec::group_level::level_1);
-  }
+TEST_CASE("a group that has stopped polls its members during the pause after a large group") {
+  memory_disk disk;
+  checker_rig r(codec::group_level::level_5);
+  r.parts.states = disk.open_states("/states");
+  const auto state =
+      *r.parts.states->open_group(r.entry->id(), r.entry->monitor()->facts().members);
+  REQUIRE(state->begin()->commit({raft::log_index{7}, raft::term{1}, {}}).ok());
+  r.entry->monitor()->record([](actors::replica_facts& f) { f.is_loading = false; });
   r.entry->set_differs(groups::difference{raft::log_index{7}, false, true});
-  int checks = 0;
-  for (int i = 0; i < 100; ++i) {
-    REQUIRE(r.t.pass_until([&] { return !r.link->requests.empty(); }));
-    const auto asked = std::exchange(r.link->requests, {});
-    checks += static_cast<int>(std::ranges::count_if(
-        asked, [](const auto& each) { return each.request.data.view() == "g"; }));
+  r.add(std::make_shared<groups::group_entry>("large", codec::group_id_of("large")),
+        codec::group_level::level_1);
+  r.reading_time = 1s;
+  int polls = 0;
+  for (int second = 0; second < 60; ++second) {
+    r.t.pass(1s);
+    for (const auto& asked : std::exchange(r.link->requests, {})) {
+      if (asked.request.group == groups::hash_question) ++polls;
+      asked.done->fail(error_code::no_leader, "the node is down");
+    }
   }
-  CHECK(checks > 2 * 2);  // each check asks two nodes, and a pass has only one of this group
+  CHECK(polls >= 2 * 10);  // two members, every 5 s
 }
 
 }  // namespace content_checker_test
