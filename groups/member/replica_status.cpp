@@ -111,6 +111,7 @@ std::string replica_status::not_ready() const {
     if (auto why = held_up(*entry); !why.empty()) return why;
   }
   if (core.soft().leader.is_none()) {
+    if (const auto& why = agreement_.why_blocked(); !why.empty()) return spec.name + ": " + why;
     if (!core.is_copy()) return marked(codec::no_leader_mark);
     return spec.name + ' ' + std::string(codec::copy_without_leader_mark);
   }

@@ -36,6 +36,7 @@ struct restarted : scripted_group {
 TEST_CASE("a restarted replica waits for a voter that accepts connections but sends nothing") {
   restarted g;
   CHECK_FALSE(g.campaigns_within(20s));
+  CHECK(g.why_not_ready().starts_with("orders: node 2 "));
   SECTION("until it replies") {
     g.from(silent_voter.value(), stored_term, raft::commit_response{});
     CHECK(g.campaigns_within(2s));
