@@ -117,7 +117,7 @@ class directory_processor final : public processor {
     }
     const auto event = leads_ ? event_of(working->state, decoded->command) : std::nullopt;
     const auto outcome =
-        apply_to(*working, clock, decoded->command, batch, groups_limit_at(entry.level));
+        apply_to(*working, clock, decoded->command, batch, entry.level);
     if (event && outcome) {
       actors::note_event(event->what, codec::kind_named_by(event->group), event->group);
     }
@@ -168,9 +168,10 @@ class directory_processor final : public processor {
 
   placement::outcome apply_to(stored_directory& working, placement::log_clock clock,
                               const placement::command& asked, state_batch& batch,
-                              std::size_t groups_limit = placement::groups_max) {
+                              codec::group_level level = codec::newest_group_level) {
     auto keys = placement::keys_in_scope(working.state, asked);
-    const placement::entry_stamp entry{clock.position, clock.time_ms, groups_limit};
+    const placement::entry_stamp entry{clock.position, clock.time_ms, groups_limit_at(level),
+                                       codec::supports(level, codec::feature::rescue_leaps)};
     auto outcome = placement::apply(working.state, entry, asked);
     if (!outcome) return outcome;
 

@@ -59,7 +59,9 @@ bool reconciler::follows_rescue() const {
   bool follows = false;
   cluster_->read([&](const placement::directory& state) {
     const auto* group = placement::lookup(state.groups, spec_.id);
-    follows = group != nullptr && placement::era_of(group->generation.term) > 0;
+    // A rescued directory may not even know that a group of this name was lost.
+    follows = group != nullptr &&
+              (group->replaces_lost || placement::era_of(group->generation.term) > 0);
   });
   return follows && directory_supports(*groups_, codec::feature::rescue_leaps);
 }

@@ -132,6 +132,25 @@ class ShardedRescueTest(unittest.TestCase):
         cluster.ctl("placement", "resume")
         cluster.wait_converged(lambda now: all(g["voters"] == [1, 2, 3] for g in now["groups"]))
 
+    def test_a_recreated_shard_repeats_no_index_although_the_directory_needed_no_rescue(self):
+        cluster = self.enterContext(ShardedCluster(6, shards=2))
+        cluster.start()
+        first, _, _, *lost = cluster.nodes
+        cluster.enable_placement()
+        cluster.ctl("placement", "pause")
+        for group, voters in {DIRECTORY: [1, 2, 3], KV: [1, 2, 3], "bank:0": [1, 2, 3],
+                              "bank:1": [4, 5, 6]}.items():
+            self.place(cluster, group, voters)
+        bank.open_accounts(first)
+        bank.transfer_between_all(first)
+        issued = cluster.leader_of("bank:1").group("bank:1")["last"]
+        for node in lost:
+            node.kill()
+        wait_until(lambda: rescue_view(first, DIRECTORY).get("reached") == [1, 2, 3], "the loss")
+        cluster.ctl("rescue", "--yes", "--recreate-empty")
+        wait_until(lambda: (first.group("bank:1") or {}).get("applied", 0) > issued + 1_000_000,
+                   "the recreated shard is beyond the indexes of the lost one")
+
     def forget_the_app(self, cluster):
         """Creates the app while node 1 is down, and rescues the directory from that node's log.
         troupectl would choose the log of node 2, which keeps the shards. Returns the total."""

@@ -243,6 +243,7 @@ outcome apply(directory& state, const entry_stamp& /*entry*/, const report_start
     return reject(rejection_code::invalid_argument, {}, asked.group);
   }
   if (!group->has_started()) group->started = asked.entry;
+  group->replaces_lost = false;
   return {};
 }
 
@@ -276,7 +277,9 @@ outcome apply(directory& state, const entry_stamp& entry, const recreate_shard& 
   const auto app = old->app;
   abandon_resharding(state, app, "a rescue has recreated shard " + name);  // it is not frozen
   replace_with_tombstone(state, asked.group, entry.position);
-  found_group(state, insert_group(state, id, name, app), voters, entry.position);
+  auto& replacement = insert_group(state, id, name, app);
+  replacement.replaces_lost = entry.marks_replacements;
+  found_group(state, replacement, voters, entry.position);
   return {};
 }
 

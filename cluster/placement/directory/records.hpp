@@ -151,6 +151,8 @@ struct group_record {
   /// Of a shard, from feature level 7: a committed entry of its log. Every later leader has that
   /// entry, so an empty replica supports no candidate without it. Zero until a leader reports one.
   raft::log_position started{};
+  /// From feature level 8, until it has started: a rescue has created it in place of a lost group.
+  bool replaces_lost = false;
 
   /// Whether the directory places it. That includes the groups of kinds.
   [[nodiscard]] bool is_shard() const { return !app.empty(); }

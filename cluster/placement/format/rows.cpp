@@ -40,9 +40,12 @@ void fields(auto& f, codec::is<deletion_order> auto& m) {
 }
 
 /// The end of a group's row. Its values are left out as long as they and all that follow are zero.
+/// A start that is present but zero stands for `replaces_lost`.
 struct group_tail_rule {
   static void write(codec::field_writer& w, const group_record& group) {
-    if (!group.has_started()) return trailing_rule::write(w, group.created_in);
+    if (!group.has_started() && !group.replaces_lost) {
+      return trailing_rule::write(w, group.created_in);
+    }
     w("created_in", group.created_in);
     position_rule::write(w, group.started);
   }
@@ -51,7 +54,8 @@ struct group_tail_rule {
     r("created_in", group.created_in);
     const bool has_start = r.bytes_left() != 0;
     if (has_start) position_rule::read(r, "started", group.started);
-    if (has_start ? !group.has_started() : group.created_in.is_none()) {
+    group.replaces_lost = has_start && group.started == raft::log_position{};
+    if (has_start ? !group.has_started() && !group.replaces_lost : group.created_in.is_none()) {
       r.fail(field, "must be left out");
     }
   }

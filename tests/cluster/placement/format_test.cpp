@@ -104,6 +104,22 @@ TEST_CASE("the directory's rows have fixed bytes") {
   CHECK(hex_of(encode_clock({entry_4, 5})) == "93020405");
 }
 
+TEST_CASE("the row of a recreated shard says so until the shard has started") {
+  fixture f("aaa");
+  f.given(create_app{"s", 1, {{group_id{8}, ids({3})}}});
+  f.given(set_paused{});
+  const recreate_shard asked{group_id{8}, {group_9, ids({3})}};
+  REQUIRE(apply(f.state, {.position = entry_4, .marks_replacements = true}, asked));
+  const auto key = std::string("p\0\0\0\0\0\0\0\x09", 9);
+  const auto row = row_at(f.state, key).value();
+  CHECK(hex_of(row).ends_with("00920000"));
+  directory loaded;
+  REQUIRE(load_row(loaded, key, row));
+  CHECK(loaded.groups.at(group_9).replaces_lost);
+  f.given(report_started{group_9, {raft::term{1}, raft::log_index{2}}});
+  CHECK_FALSE(f.group(group_9).replaces_lost);
+}
+
 TEST_CASE("a move has the same rows in scope with 1 group and with 100") {
   fixture f("aaaa");
   const auto move = f.move(f.add_shards(ids({1, 2, 3})), ids({1, 2, 4}));
