@@ -112,6 +112,10 @@ reply decide(const command& c, persistence::state_write& write, const command_ap
   auto r = apply_plain({c.index, c.term, sent->command, false, c.version, c.level, c.time}, write,
                        apply);
   known.remember(header, to_answer(c, r, level));
+  // The client cannot tell a first reply from a repeated one, so it needs the same escape.
+  if (!r.success && r.code == error_code::refused) {
+    r.error = codec::stored_rejection_message(r.code, r.error);
+  }
   return r;
 }
 

@@ -11,6 +11,7 @@
 
 #include "actors/apply_hold.hpp"
 #include "codec/session_codec.hpp"
+#include "codec/session_errors.hpp"
 #include "persistence/group_agreement.hpp"
 #include "persistence/memory_state.hpp"
 
@@ -142,6 +143,23 @@ TEST_CASE("a session stores a rejection's code and reason only from level 8") {
   CHECK(again.code == error_code::refused);
   CHECK(again.error == (is_exact ? "session: stored code 3: quota" : "quota"));
   CHECK(again.reason == (is_exact ? error_reason::rejected : error_reason::unspecified));
+}
+
+TEST_CASE("a rejection whose text looks like a stored code reaches the client as it was") {
+  replica r;
+  persistence::agree(r.write->own(), {codec::newest_group_level, 1});
+  REQUIRE(r.apply_in_session({}) == "applied");
+  const std::string text = "session: stored code 1: is taken";
+  const raft::bytes data(codec::encode_session({.client = 1, .sequence = 1, .acked = 1}, ""));
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    const auto sent = actors::apply_command(
+        {raft::log_index{++r.last}, raft::term{1}, data, true}, *r.write,
+        [&](const command&, persistence::state_batch&) { return reply::refused(text); });
+    const auto received = codec::stored_rejection_in({sent.code, sent.error, {}});
+    REQUIRE(received);
+    CHECK(received->code == error_code::refused);
+    CHECK(received->message == text);
+  }
 }
 
 }  // namespace apply_command_test
