@@ -45,9 +45,9 @@ struct control {
   control_kind kind = control_kind::activate;
   std::uint64_t number = 0;
   raft::term term{};
-  // From set_aside on.
+  // From set_aside on, and for a skip outside a log.
   std::vector<handler_name> handlers{};
-  bool is_forced = false;  ///< a member that has not halted does not prevent set_aside
+  bool is_forced = false;  ///< a member that has not halted does not prevent the decision
   friend bool operator==(const control&, const control&) = default;
 };
 

@@ -41,8 +41,6 @@ enum class feature : std::uint8_t {
   set_aside = 4,
   /// A `compare` entry makes all replicas hash their state at the same index.
   comparison_entries = 5,
-  /// A replica reports a difference that no majority decides as the problem `data_differs`.
-  undecided_differences = 5,
   /// A session can require that its commands are applied in the order of their sequence numbers.
   ordered_sessions = 5,
   /// The exception for reading the value of a failed result names its error.

@@ -62,8 +62,9 @@ struct node_options {
   std::size_t threads = 0;             ///< I/O threads, which also run actors; 0: half of the cores
   std::size_t query_threads = 2;       ///< for queries where processor::query_may_scan() is true
   std::uint32_t requests_max = 65536;  ///< in flight per group; more fail with overloaded
-  /// A group's log is compacted to `log_entries_kept` entries when it exceeds either limit. A
-  /// follower that needs older entries receives a snapshot, at the given rate at most.
+  /// A group's log is compacted to `log_entries_kept` entries when it exceeds either limit, but
+  /// keeps what another member is missing while that costs less than a snapshot. Snapshots are
+  /// sent at the given rate at most.
   std::uint64_t log_entries_max = 200'000;
   std::uint64_t log_bytes_max = 256U << 20U;
   std::uint64_t log_entries_kept = 10'000;

@@ -37,7 +37,7 @@ enum class problem_kind : std::uint8_t {
   unsupported_version,  ///< the processor does not support the group's active version
   unregistered,         ///< the node stores the group, but the program has no processor for it
   faulty_query,         ///< an actor's query crashed or hung, so the node rejects its queries
-  data_differs,         ///< replicas differ, and it is unknown which is wrong; all keep serving
+  data_differs,         ///< from a node of 0.6.0: like no_majority, but the replica keeps serving
 };
 
 /// In the order of problem_kind. They appear in JSON and as metric labels: never rename.

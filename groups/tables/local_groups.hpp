@@ -26,8 +26,7 @@ namespace troupe::groups {
 struct difference {
   raft::log_index at;
   bool is_ours = false;          ///< most nodes agree with each other, and not with this one
-  bool has_no_majority = false;  ///< all nodes were compared, and most of them agree on nothing
-  bool is_undecided = false;     ///< it is unknown which replica is wrong, so none is rebuilt
+  bool has_no_majority = false;  ///< it is unknown which replica is wrong, so the group stops
   friend bool operator==(const difference&, const difference&) = default;
 };
 
