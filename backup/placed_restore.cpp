@@ -23,8 +23,8 @@ error error_of(const call_result& reply) {
   return reply ? error{} : reply.error();
 }
 
-call_message check_request(const std::vector<std::string>& groups, const std::string& origin) {
-  return {{{"ask", "check"}, {"groups", groups}, {"replace", origin.empty()}, {"origin", origin}}};
+call_message check_request(const std::string& origin) {
+  return {{{"ask", "check"}, {"replace", origin.empty()}, {"origin", origin}}};
 }
 
 error unreadable_backup(std::string why) {
@@ -129,7 +129,7 @@ error placed_restore::objection_to(const std::vector<std::string>& groups,
   const auto is_reached = [&](const auto& node) { return placement::has(reached, node.first); };
   if (!independent.empty() && !std::ranges::all_of(state->nodes, is_reached)) {
     // The directory may name other voters by now, and wait forever for the group to follow.
-    auto ask = check_request({}, {});
+    auto ask = check_request({});
     ask.fields["may_be_stranded"] = independent;
     for (const auto& [id, reply] : calls_.call_all(ask)) {
       if (!reply || !reply->fields.contains("stranded")) continue;
@@ -165,6 +165,16 @@ error placed_restore::objection_to(const std::vector<std::string>& groups,
 
 error placed_restore::objection_to_data(const std::vector<std::string>& groups,
                                         const std::string& origin) const {
+  return ask_voters(groups, check_request(origin));
+}
+
+bool placed_restore::are_restored(const std::vector<std::string>& groups,
+                                  const std::string& origin) const {
+  return ask_voters(groups, {{{"ask", "restored"}, {"origin", origin}}}).code == error_code::ok;
+}
+
+error placed_restore::ask_voters(const std::vector<std::string>& groups,
+                                 call_message request) const {
   const auto state = directory();
   const auto reached = calls_.reached();
   restore_shares shares;
@@ -175,7 +185,8 @@ error placed_restore::objection_to_data(const std::vector<std::string>& groups,
   }
   std::vector<pending_call> checks;
   for (const auto& [id, names] : shares) {
-    checks.push_back(calls_.start(id, check_request(names, origin)));
+    request.fields["groups"] = names;
+    checks.push_back(calls_.start(id, request));
   }
   for (auto& check : checks) {
     if (const auto reply = check.wait(); !reply) return reply.error();
@@ -352,6 +363,12 @@ call_result placed_restore::answer(const call_message& request) {
     return reply;
   }
   const auto groups = fields.value("groups", std::vector<std::string>{});
+  if (ask == "restored") {
+    if (own_share_.has_restored(groups, fields.at("origin").get<std::string>())) {
+      return call_message{};
+    }
+    return reply_with({error_code::refused, "a group has another state", {}});
+  }
   if (ask == "check" && fields.contains("may_be_stranded")) {
     const auto names = fields.at("may_be_stranded").get<std::vector<std::string>>();
     call_message reply;

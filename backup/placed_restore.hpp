@@ -38,6 +38,9 @@ class placed_restore {
   /// Asks one voter of each group for restorer::objection_to().
   [[nodiscard]] error objection_to_data(const std::vector<std::string>& groups,
                                         const std::string& origin) const;
+  /// Asks one voter of each group for restorer::has_restored().
+  [[nodiscard]] bool are_restored(const std::vector<std::string>& groups,
+                                  const std::string& origin) const;
   /// Error change_pending: another node coordinates a restore, or a share is being restored.
   [[nodiscard]] error other_restore() const;
   /// Whether this node is checking or restoring a backup. Does not block.
@@ -51,6 +54,9 @@ class placed_restore {
   void stop();
 
  private:
+  /// Sends `request` to one voter of each group, with its groups. Returns the first error.
+  [[nodiscard]] error ask_voters(const std::vector<std::string>& groups,
+                                 call_message request) const;
   /// The command that keeps placement from changing the plan's groups, unless that is in force.
   [[nodiscard]] std::optional<placement::command> missing_hold(
       const restore_plan& plan, const placement::directory& state) const;

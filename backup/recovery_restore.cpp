@@ -149,6 +149,28 @@ error check_kinds_exist(node& on, const wanted_restore& wanted) {
   return {};
 }
 
+/// An incomplete backup may have shards of which no replica was left. Shards come first in the
+/// file.
+error check_no_empty_shards(const std::string& file, const wanted_restore& wanted) {
+  auto reader = read_backup_file(file);
+  const auto head = reader.begin();
+  std::string empty;
+  for (std::size_t i = 0; head && i < head->groups.size(); ++i) {
+    const auto& name = head->groups[i];
+    if (codec::app_of_shard(name) == name || codec::is_of_kind(head->apps, name)) break;
+    const auto saved = reader.next_group();
+    if (!saved || !*saved) break;
+    if (!(*saved)->index.is_none() || std::ranges::count(wanted.groups, name) == 0) continue;
+    empty.append(empty.empty() ? "" : ", ").append(name);
+  }
+  if (empty.empty()) return {};
+  return {error_code::refused,
+          "the backup is restored, but it is incomplete. These shards were saved without data, and "
+          "are restored empty: " +
+              empty,
+          {}};
+}
+
 error start_shards(node& on, const std::string& app) {
   const auto state = current_directory(on);
   if (!state) return state.error();
@@ -189,8 +211,10 @@ error restore(node& on, const std::string& file, const restore_options& options)
     if (state == groups::restore_state::receiving) {
       why = groups::upload_file({file, options}, *services.restorer);
     }
-    if (why.code != error_code::ok || state == groups::restore_state::done) return why;
-    return groups::await_restore(on, *services.restorer, wanted->backup, options.timeout);
+    if (why.code == error_code::ok && state != groups::restore_state::done) {
+      why = groups::await_restore(on, *services.restorer, wanted->backup, options.timeout);
+    }
+    return why.code == error_code::ok ? groups::check_no_empty_shards(file, *wanted) : why;
   });
 }
 

@@ -176,6 +176,7 @@ std::vector<std::string> shards_in(const restore_plan& plan) {
   std::vector<std::string> shards;
   for (const auto& group : plan.groups) {
     const std::string app(codec::app_of_shard(group.name));
+    if (plan.finished.contains(app)) continue;
     const bool is_one_of_several = app != group.name && !plan.kinds.contains(app);
     if (is_one_of_several || plan.paused.contains(group.name)) shards.push_back(group.name);
   }
@@ -187,7 +188,6 @@ std::vector<std::string> shards_to_unmark(const restore_plan& plan) {
   for (const auto& [name, cause] : plan.failed) unfinished.insert(codec::app_of_shard(name));
   auto shards = shards_in(plan);
   std::erase_if(shards, [&](const auto& s) { return unfinished.contains(codec::app_of_shard(s)); });
-  shards.insert(shards.end(), plan.kept.begin(), plan.kept.end());
   return shards;
 }
 
@@ -270,6 +270,8 @@ std::string encode_plan(const restore_plan& plan) {
   if (!plan.origin.empty()) all["origin"] = plan.origin;
   if (plan.is_marked) all["is_marked"] = true;
   if (!plan.kept.empty()) all["kept"] = plan.kept;
+  if (!plan.finished.empty()) all["finished"] = plan.finished;
+  if (plan.has_records) all["has_records"] = true;
   if (!plan.failed.empty()) all["failed"] = plan.failed;
   if (!plan.warned.empty()) all["warned"] = plan.warned;
   if (!plan.earlier.empty()) all["earlier"] = encode_groups(plan.earlier);
@@ -300,6 +302,8 @@ raft::expected<restore_plan, std::string> decode_plan(std::string_view record) {
     plan.origin = read.value("origin", "");
     plan.is_marked = read.value("is_marked", false);
     plan.kept = read.value("kept", plan.kept);
+    plan.finished = read.value("finished", plan.finished);
+    plan.has_records = read.value("has_records", false);
     plan.failed = read.value("failed", plan.failed);
     plan.warned = read.value("warned", plan.warned);
     plan.earlier = decode_groups(read.value("earlier", nlohmann::json::array()));

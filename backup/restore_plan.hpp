@@ -66,6 +66,9 @@ struct restore_plan {
   bool is_marked = false;
   /// Marked shards that are no longer among `groups`, because their app had data by then.
   std::set<std::string> kept{};
+  /// The apps that an earlier attempt has restored completely. They may run, and are not marked.
+  std::set<std::string> finished{};
+  bool has_records = false;  ///< each restored state gets a restore_record
 
   // The rest concerns mainly the groups of kinds. If another group fails, so does the restore.
   bool allows_failures = false;                 ///< the client reports them

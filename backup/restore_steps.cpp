@@ -11,8 +11,6 @@
 #include "backup/restored_data.hpp"
 #include "backup/restored_state.hpp"
 #include "cluster/directory/cluster_directory.hpp"
-#include "codec/feature.hpp"
-#include "codec/group_name.hpp"
 #include "node/node_internals.hpp"
 
 namespace troupe::groups {
@@ -38,12 +36,7 @@ bool is_voter_in(const raft::core_status& now) {
 
 restore_steps::restore_steps(node& on, const state_copies& states, const std::string& file,
                              restore_plan& plan, std::function<bool()> is_stopped)
-    : node_(on),
-      states_(states),
-      backup_(file),
-      plan_(plan),
-      is_stopped_(std::move(is_stopped)),
-      writes_records_(codec::supports(agreed_level(on), codec::feature::closed_groups)) {
+    : node_(on), states_(states), backup_(file), plan_(plan), is_stopped_(std::move(is_stopped)) {
   for (const auto& group : plan.groups) {
     const auto* const id = placement::lookup(plan.ids, group.name);
     id != nullptr ? waiting_.push_back({group, *id}) : together_.groups.push_back(group);
@@ -87,18 +80,19 @@ void restore_steps::drop_lost_voters(restored_group& wanted, const group_status&
   });
 }
 
-void restore_steps::finish(const restored_group& wanted, raft::group_id id) {
+void restore_steps::finish(restored_group wanted, raft::group_id id) {
   if (is_abandoned_ || plan_.failed.contains(wanted.name)) return;
-  // A rescue moves the index too, so having applied `at` does not prove that it has the state.
-  if (writes_records_) {
+  // Another restore or a rescue moves the index too, so having applied `at` proves nothing.
+  if (plan_.has_records) {
     const auto record = restore_record_of(states_, id);
-    if (!record || record->at < wanted.at) {
+    if (!record || (record->at != wanted.at && !record->is_from(plan_.origin))) {
       plan_.failed[wanted.name] =
-          record ? "it was rescued during the restore" : record.error().message;
+          record ? "another restore or a rescue has overtaken this one" : record.error().message;
       return;
     }
+    wanted.at = record->at;
   }
-  restored_.push_back(wanted);
+  restored_.push_back(std::move(wanted));
 }
 
 bool restore_steps::advance_together(node_status now) {
@@ -249,21 +243,16 @@ std::weak_ptr<const void> restore_steps::take_state(restored_group& wanted,
       wanted.at = record->at;
       return {};
     }
-    // An app must not fail in part. It was checked as a whole, after its marks had stopped it.
-    const bool is_checked = !now.is_of_kind && codec::app_of_shard(now.name) != now.name &&
-                            codec::supports(state.cluster_level, codec::feature::restore_marks);
-    if (!is_checked) {
-      auto why = record ? check_replica_is_empty(node_, states_, now.id, now.name) : record.error();
-      if (why.code != error_code::ok) {
-        plan_.failed[wanted.name] = std::move(why.message);
-        wanted.at = {};
-        return {};
-      }
-      state.empty_at = [&, at = clock::now()]() -> raft::expected<raft::log_index, std::string> {
-        if (clock::now() > at + status_age_max) return still_empty_at(now);
-        return now.core.applied;
-      };
+    auto why = record ? check_replica_is_empty(node_, states_, now.id, now.name) : record.error();
+    if (why.code != error_code::ok) {
+      plan_.failed[wanted.name] = std::move(why.message);
+      wanted.at = {};
+      return {};
     }
+    state.empty_at = [&, at = clock::now()]() -> raft::expected<raft::log_index, std::string> {
+      if (clock::now() > at + status_age_max) return still_empty_at(now);
+      return now.core.applied;
+    };
   }
   const auto saved = backup_.go_to(wanted.name);
   if (!saved) {

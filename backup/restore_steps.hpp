@@ -60,7 +60,7 @@ class restore_steps {
   bool has_left(const independent_group& group);
   void drop_lost_voters(restored_group& wanted, const group_status& now) const;
   /// Adds the group to the plan's, unless it has failed.
-  void finish(const restored_group& wanted, raft::group_id id);
+  void finish(restored_group wanted, raft::group_id id);
   /// The result expires when the step has ended, whatever its outcome.
   std::weak_ptr<const void> begin(restore_step step, restored_group& wanted,
                                   const group_status& now, const codec::membership_request& back);
@@ -75,7 +75,6 @@ class restore_steps {
   indexed_backup backup_;
   restore_plan& plan_;
   const std::function<bool()> is_stopped_;
-  const bool writes_records_;  ///< see restore_record
   bool is_abandoned_ = false;
   std::vector<raft::node_id> reached_;
 

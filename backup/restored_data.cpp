@@ -107,7 +107,7 @@ error check_replica_is_empty(node& on, const state_copies& states, raft::group_i
                                       : "restore into a new cluster";
   why += ", or use " + persistence::worded("--replace", "restore_options::replace") +
          " to discard the groups' data";
-  return {error_code::refused, std::move(why), {}};
+  return {*has_data ? error_code::refused : error_code::no_leader, std::move(why), {}};
 }
 
 error check_groups_are_empty(node& on, const state_copies& states,

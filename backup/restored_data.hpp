@@ -28,8 +28,8 @@ restore_record decode_restore_record(std::string_view value);
 raft::expected<restore_record, error> restore_record_of(const state_copies& states,
                                                         raft::group_id group);
 
-/// Error refused: this node's replica has data other than cluster records, or is faulty, so that
-/// its log may have some.
+/// Errors: refused if this node's replica has data other than cluster records; no_leader if it is
+/// faulty, so that its log may have some.
 error check_replica_is_empty(node& on, const state_copies& states, raft::group_id group,
                              const std::string& name);
 

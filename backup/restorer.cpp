@@ -85,6 +85,16 @@ std::string failure_of(const restore_plan& plan) {
   return {};
 }
 
+/// The shards that are to be marked, by app. None if their data may be discarded.
+std::map<std::string, std::vector<std::string>> apps_to_keep(const restore_plan& plan) {
+  std::map<std::string, std::vector<std::string>> apps;
+  if (plan.origin.empty()) return apps;
+  for (const auto& shard : shards_in(plan)) {
+    apps[std::string(codec::app_of_shard(shard))].push_back(shard);
+  }
+  return apps;
+}
+
 error not_stored(const status& why) {
   return {error_code::storage_failed, why.message(), {}};
 }
@@ -202,18 +212,32 @@ std::map<std::string, std::string> restorer::stranded_among(const std::vector<st
     const auto entry = node_->inside().groups->find(name);
     if (entry && entry->is_of_kind() == of_kinds) ids.push_back(entry->id());
   }
-  const auto reached = reached_nodes(*node_);
-  std::map<std::string, std::string> stranded;
-  for (const auto& [id, now] : local_statuses(*node_, ids)) {
-    auto why = stranded_group(now.name, now.core.peers, reached);
-    if (!why.empty()) stranded.emplace(now.name, std::move(why));
+  // A node that has just started is still making its connections.
+  for (int polls = 0;; ++polls) {
+    const auto reached = reached_nodes(*node_);
+    std::map<std::string, std::string> stranded;
+    for (const auto& [id, now] : local_statuses(*node_, std::exchange(ids, {}))) {
+      auto why = stranded_group(now.name, now.core.peers, reached);
+      if (why.empty()) continue;
+      stranded.emplace(now.name, std::move(why));
+      ids.push_back(id);
+    }
+    if (stranded.empty() || polls == connection_polls_max || !pause()) return stranded;
   }
-  return stranded;
+}
+
+bool restorer::has_restored(const std::vector<std::string>& groups, const std::string& origin) {
+  return std::ranges::all_of(groups, [&](const auto& name) {
+    const auto entry = node_->inside().groups->find(name);
+    if (!entry) return false;
+    const auto record = restore_record_of(*states_, entry->id());
+    return record && record->is_from(origin);
+  });
 }
 
 error restorer::objection_to(const std::vector<std::string>& groups, const std::string& origin) {
   if (const auto stranded = stranded_among(groups, false); !stranded.empty()) {
-    return {error_code::refused, stranded.begin()->second, {}};
+    return {error_code::no_leader, stranded.begin()->second, {}};
   }
   return origin.empty() ? error{} : check_groups_are_empty(*node_, *states_, groups, origin);
 }
@@ -439,6 +463,21 @@ std::string restorer::check_level(std::uint32_t needed) {
          ". Upgrade every node, then run troupectl finish-upgrade";
 }
 
+std::set<std::string> restorer::finished_apps(const restore_plan& plan) {
+  std::set<std::string> finished;
+  const auto is_unmarked = [this](const std::string& shard) {
+    const auto is_needed = marks_->needs_mark(shard);
+    return is_needed && !*is_needed;
+  };
+  for (const auto& [app, shards] : apps_to_keep(plan)) {
+    const bool is_restored = mode() == placement::placement_mode::disabled
+                                 ? has_restored(shards, plan.origin)
+                                 : placed_->are_restored(shards, plan.origin);
+    if (is_restored && std::ranges::all_of(shards, is_unmarked)) finished.insert(app);
+  }
+  return finished;
+}
+
 raft::expected<restore_plan, std::string> restorer::with_number(restore_plan plan,
                                                                 std::uint64_t now_ms) {
   if (marks_ && placed_ && codec::supports(agreed_level(*node_), codec::feature::lasting_pauses)) {
@@ -446,6 +485,7 @@ raft::expected<restore_plan, std::string> restorer::with_number(restore_plan pla
     if (!paused) return raft::unexpected(std::string("the node is stopping"));
     plan.paused = *std::move(paused);
   }
+  if (marks_ && plan.has_records) plan.finished = finished_apps(plan);
   const auto shards = shards_in(plan);
   if (!marks_ || shards.empty() ||
       !codec::supports(agreed_level(*node_), codec::feature::restore_marks)) {
@@ -577,11 +617,16 @@ std::string restorer::plan_here(const std::vector<codec::backup_group>& groups,
       plan.failed[name] = std::move(why);
       continue;
     }
-    const restored_group wanted{name, index_beyond(std::max(index, now->core.last), now_ms),
-                                now->core.peers.voters};
+    restored_group wanted{name, index_beyond(std::max(index, now->core.last), now_ms),
+                          now->core.peers.voters};
     if (is_independent && !has_majority_among(wanted.voters, reached)) {
       plan.failed[name] = missing_voter({wanted}, reached);
       continue;
+    }
+    if (!plan.origin.empty()) {
+      // A group that an earlier attempt has restored takes no step, unless it lacks a voter.
+      const auto earlier = restore_record_of(*states_, now->id);
+      if (earlier && earlier->is_from(plan.origin)) wanted.at = earlier->at;
     }
     plan.groups.push_back(wanted);
     if (!is_independent) inseparable.push_back(wanted);
@@ -627,6 +672,7 @@ raft::expected<restore_plan, std::string> restorer::make_plan() {
   if (!plan.allows_failures && !plan.failed.empty()) {
     return raft::unexpected(plan.failed.begin()->second);
   }
+  plan.has_records = codec::supports(agreed_level(*node_), codec::feature::closed_groups);
   const auto now_ms = median_time_ms(*node_);
   auto why = mode() == placement::placement_mode::disabled ? plan_here(*groups, now_ms, plan)
                                                            : plan_shares(*groups, plan);
@@ -705,15 +751,19 @@ milliseconds restorer::advance(restore_plan& plan) {
 
 bool restorer::stop_apps(restore_plan& plan) {
   if (plan.number == 0 || !marks_) return true;
-  if (plan.is_marked) return is_latest(plan);
-  if (!mark_shards(plan, false)) return false;
+  const bool is_marked =
+      plan.is_marked ? is_latest(plan) : mark_shards(plan, false) && check_marked_apps(plan);
+  if (!is_marked) return false;
+  // At once, or the loss of this node would leave those apps stopped.
+  const auto why = marks_->mark({plan.kept.begin(), plan.kept.end()}, plan.number, true);
+  if (why.code != error_code::ok) wait_for(why.message);
+  return why.code == error_code::ok;
+}
+
+bool restorer::check_marked_apps(restore_plan& plan) {
   auto marked = plan;
   marked.is_marked = true;
-  std::map<std::string, std::vector<std::string>> apps;
-  for (const auto& shard : plan.origin.empty() ? std::vector<std::string>{} : shards_in(plan)) {
-    apps[std::string(codec::app_of_shard(shard))].push_back(shard);
-  }
-  for (const auto& [app, shards] : apps) {
+  for (const auto& [app, shards] : apps_to_keep(plan)) {
     const auto why = objection_to_data(shards, plan.origin);
     if (why.code == error_code::ok) continue;
     if (why.code != error_code::refused) {
@@ -780,7 +830,7 @@ bool restorer::is_latest(const restore_plan& plan) {
 
 void restorer::wait_for_shards(const restore_plan& plan, const error& why) {
   const auto stranded = objection_to_data(shards_in(plan), {});
-  if (stranded.code == error_code::refused) return wait_for(stranded.message);
+  if (stranded.code == error_code::no_leader) return wait_for(stranded.message);
   const auto down = missing_voter(plan.groups, reached_nodes(*node_));
   wait_for(down.empty() ? why.message : down);
 }

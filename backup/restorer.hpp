@@ -96,8 +96,11 @@ class restorer {
   /// The plan of the last restore that this node completed. Each of its groups had the backup's
   /// hash at the index `at`. Reads the disk.
   [[nodiscard]] std::optional<restore_plan> last_plan() const;
-  /// About this node's replicas of the groups. Error refused: a fixed group or shard is stranded.
-  /// Unless `origin` is empty (see restore_plan), also the errors of check_groups_are_empty().
+  /// Whether this node's replicas of all these groups are restored from `origin`.
+  [[nodiscard]] bool has_restored(const std::vector<std::string>& groups,
+                                  const std::string& origin);
+  /// Error no_leader: this node's replica of a fixed group or shard is stranded. Unless `origin` is
+  /// empty (see restore_plan), also those of check_groups_are_empty(). Only data gives refused.
   [[nodiscard]] error objection_to(const std::vector<std::string>& groups,
                                    const std::string& origin);
   /// The results of stranded_group() that are not empty, for the groups of kinds or the others.
@@ -160,8 +163,12 @@ class restorer {
   void wait_for_shards(const restore_plan& plan, const error& why);
   /// False unless all shards have the mark.
   [[nodiscard]] bool mark_shards(const restore_plan& plan, bool is_finished);
-  /// Marks the shards, takes the apps that must keep their data out of the plan, and stores it.
+  /// Marks the shards, and releases the apps that must keep their data.
   [[nodiscard]] bool stop_apps(restore_plan& plan);
+  /// Takes those apps out of the plan, and stores it.
+  [[nodiscard]] bool check_marked_apps(restore_plan& plan);
+  /// See restore_plan::finished.
+  [[nodiscard]] std::set<std::string> finished_apps(const restore_plan& plan);
   restore_steps& steps(restore_plan& plan);
   /// Shows and logs why the restore does not advance; empty if it does.
   void wait_for(std::string obstacle);

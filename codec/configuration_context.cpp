@@ -17,11 +17,11 @@ configuration_context take_context(cursor& c) {
   context.generation_term = raft::term{c.number("context.generation_term")};
   context.generation_index = raft::log_index{c.number("context.generation_index")};
   auto book = decode_book(c.binary("context.book"));
-  const std::uint64_t closed_below = is_closed ? c.number("context.closed_below") : 0;
+  const std::uint64_t former_voters = is_closed ? c.number("context.former_voters") : 0;
   if (!c.ok()) return context;
-  context.closed_below = static_cast<std::uint32_t>(closed_below);
-  if (is_closed && (closed_below == 0 || closed_below > UINT32_MAX)) {
-    c.refuse("context.closed_below", "must be a number of voters");
+  context.former_voters = static_cast<std::uint32_t>(former_voters);
+  if (is_closed && (former_voters == 0 || former_voters > UINT32_MAX)) {
+    c.refuse("context.former_voters", "must be a number of voters");
   } else if (!is_closed && context.generation_index.is_none()) {
     c.refuse("context.generation_index", "must not be 0");
   } else if (!book) {
@@ -36,7 +36,7 @@ configuration_context take_context(cursor& c) {
 
 std::string encode_context(const configuration_context& context) {
   auto book = encode_book(context.book);
-  const bool is_closed = context.closed_below != 0;
+  const bool is_closed = context.former_voters != 0;
   if (!is_closed && context.generation_index.is_none()) return book;
   std::string out;
   string_sink sink{out};
@@ -45,7 +45,7 @@ std::string encode_context(const configuration_context& context) {
   pack(p, context.generation_term);
   pack(p, context.generation_index);
   pack_binary(p, book);
-  if (is_closed) p.pack(context.closed_below);
+  if (is_closed) p.pack(context.former_voters);
   return out;
 }
 

@@ -20,9 +20,8 @@ struct configuration_context {
   /// until placement is enabled, and the encoding is then that of the book alone.
   raft::term generation_term{};
   raft::log_index generation_index{};
-  /// The group takes no commands while it has fewer voters; see groups/member/closure.hpp. 0 below
-  /// feature::closed_groups.
-  std::uint32_t closed_below = 0;
+  /// How many voters the group had before a restore closed it, or 0; see groups/member/closure.hpp.
+  std::uint32_t former_voters = 0;
   friend bool operator==(const configuration_context&, const configuration_context&) = default;
 };
 

@@ -138,8 +138,14 @@ group_entry_ptr directory_follower::reference() const {
 raft::configuration directory_follower::wanted_members(
     const raft::configuration& of_reference) const {
   const auto& nodes = *facts_->nodes;
-  return followed_members(of_reference, nodes_to_follow(nodes),
-                          nodes.voters_after(followed_voters(of_reference), clock::now()));
+  const auto& voters = followed_voters(of_reference);
+  const auto announced = nodes.voters_after(voters, clock::now());
+  auto followed = followed_members(of_reference, nodes_to_follow(nodes), announced);
+  // An operator's change is announced, and a restore's is not. With one voter, the directory would
+  // acknowledge changes from one disk, and be lost with the restoring node.
+  const bool is_announced = !announced.empty() && announced != voters;
+  if (is_announced || (voters.size() > 1 && !*is_restoring_)) return followed;
+  return keeping_voters(followed, of_reference, nodes.configuration_of(placement::directory_group));
 }
 
 std::optional<raft::configuration> directory_follower::unrecorded_members(

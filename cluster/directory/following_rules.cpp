@@ -30,6 +30,16 @@ raft::configuration followed_members(const raft::configuration& reference,
   return with_voters(is_heeded ? announced : followed_voters(reference), std::move(members));
 }
 
+raft::configuration keeping_voters(const raft::configuration& followed,
+                                   const raft::configuration& reference,
+                                   const raft::configuration& of_directory) {
+  auto voters = followed.voters;
+  for (const auto id : of_directory.voters) {
+    if (reference.contains(id)) voters.push_back(id);
+  }
+  return with_voters(raft::make_configuration(std::move(voters)).voters, followed.members());
+}
+
 bool may_change_voters(const placement::node_list& from, const placement::node_list& to,
                        const raft::configuration& of_directory,
                        const placement::node_list& unreachable) {

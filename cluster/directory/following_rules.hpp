@@ -24,6 +24,11 @@ raft::configuration followed_members(const raft::configuration& reference,
                                      const placement::node_list& nodes_of_groups,
                                      const placement::node_list& announced = {});
 
+/// `followed` without the demotion of any member of `reference`, for the time of a restore.
+raft::configuration keeping_voters(const raft::configuration& followed,
+                                   const raft::configuration& reference,
+                                   const raft::configuration& of_directory);
+
 /// Whether the reference may change its voters `from` one set `to` another, which must still have a
 /// majority. It waits neither for a directory without a quorum, nor for the promotion of a node
 /// that is `unreachable`.

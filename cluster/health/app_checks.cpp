@@ -181,8 +181,8 @@ class app_check {
     const bool is_stopped = is_restoring || total(&shard_report::is_stopped) != 0;
     if (is_restoring) {
       note(kind_named("restore_unfinished"), "its restore is unfinished, so it rejects all calls",
-           remedy().ctl("wait for the restore. If its node is lost, restore the same file again "
-                        "with --replace, as in docs/how-to/restore.md; every group needs a leader "
+           remedy().ctl("wait for the restore. If its node is lost, repeat the same "
+                        "command, as in docs/how-to/restore.md; every group needs a leader "
                         "for that: ",
                         {"status"}));
     } else if (is_stopped) {

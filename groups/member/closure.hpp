@@ -25,32 +25,37 @@ inline bool closes_group(const codec::membership_request& wanted, const raft::co
              codec::wanted_change{raft::change_kind::add_voter, target.voters.front(), {}}) > 0;
 }
 
-/// The numbers are those of codec::configuration_context::closed_below.
+/// The numbers are those of codec::configuration_context::former_voters.
 class closure {
  public:
   void loaded() { appended_.reset(); }
-  void appended(std::uint32_t closed_below) { appended_ = closed_below; }
-  void applied(std::uint32_t closed_below) { applied_ = closed_below; }
+  void appended(std::uint32_t former_voters) { appended_ = former_voters; }
+  void applied(std::uint32_t former_voters) { applied_ = former_voters; }
 
   [[nodiscard]] bool is_closed(const raft::core& core) const {
     const auto& peers = core.peers();
-    if (peers.voters.size() < newest()) return true;
+    if (lacks_voters(peers)) return true;
     // After a restart, an entry's context is read only when the entry is applied.
     const bool is_alone = peers.voters.size() == 1 && (!peers.learners.empty() || peers.is_joint());
     return is_alone && !appended_ && !core.status().peers_applied;
   }
 
-  /// For the entry that follows `now` and leaves that many members. An operator who removes lost
-  /// members thereby opens the group.
-  [[nodiscard]] std::uint32_t after(const raft::configuration& now, std::size_t members,
-                                    bool closes) const {
-    const std::size_t kept = now.voters.size() < newest() ? newest() : 0;
-    const std::size_t majority = closes ? (now.voters.size() / 2) + 1 : 0;
-    return static_cast<std::uint32_t>(std::min(std::max(kept, majority), members));
+  /// For the entry from `now` to `target`. Each member that it removes is one voter less to wait
+  /// for, so an operator who removes the lost ones opens the group.
+  [[nodiscard]] std::uint32_t after(const raft::configuration& now,
+                                    const raft::configuration& target, bool closes) const {
+    const std::ptrdiff_t kept = lacks_voters(now) ? newest() : 0;
+    const auto removed =
+        std::ranges::count_if(now.members(), [&](auto id) { return !target.contains(id); });
+    const std::ptrdiff_t voters = closes ? std::ssize(now.voters) : 0;
+    return static_cast<std::uint32_t>(std::max(kept - removed, voters));
   }
 
  private:
   [[nodiscard]] std::uint32_t newest() const { return appended_.value_or(applied_); }
+  [[nodiscard]] bool lacks_voters(const raft::configuration& peers) const {
+    return newest() != 0 && 2 * peers.voters.size() <= newest();
+  }
 
   std::optional<std::uint32_t> appended_;  ///< none: no context since the replica was loaded
   std::uint32_t applied_ = 0;

@@ -1,6 +1,7 @@
 #include "groups/member/command_checks.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <utility>
 
 #include "codec/session_codec.hpp"
@@ -32,6 +33,24 @@ void hold_reply(request_gate& gate, propose_request& r) {
   r.done = std::make_shared<actors::promise>(
       gate.hold_reply(r.deadline, std::move(answer)),
       error{error_code::no_leader, "the member was restarted", {}});
+}
+
+/// Empties the batch. Returns the requests that have time to wait.
+std::vector<propose_request> await_opening(const replica_parts& replica,
+                                           std::vector<propose_request>& batch) {
+  // Longer than the pause between two attempts, so that the caller learns the cause.
+  constexpr std::chrono::milliseconds last_attempt{300};
+  const auto now = replica.host.system->clock().now();
+  std::vector<propose_request> waiting;
+  for (auto& r : std::exchange(batch, {})) {
+    if (r.deadline > now + last_attempt) {
+      waiting.push_back(std::move(r));
+      continue;
+    }
+    r.done->fail(error_code::no_leader, "group '" + replica.spec.name +
+                                            "' is closed by a restore until its voters are back");
+  }
+  return waiting;
 }
 
 }  // namespace
@@ -84,7 +103,7 @@ void connect_gate(const group_spec& spec, actors::fsm_caller_options& caller) {
 std::vector<propose_request> pass_gate(const replica_parts& replica,
                                        std::vector<propose_request>& batch,
                                        std::vector<raft::bytes>& commands) {
-  if (replica.leads() && replica.is_closed()) return std::exchange(batch, {});
+  if (replica.leads() && replica.is_closed()) return await_opening(replica, batch);
   auto* const gate = replica.spec.gate.get();
   if (gate == nullptr || !replica.leads()) return {};
   const bool in_session = batch.front().in_session;

@@ -130,10 +130,11 @@ bool membership_changes::yield_to_plan(change_request& r) {
   return !r.wanted.changes.empty();
 }
 
-change_gate::preparation membership_changes::preparation() const {
-  return [this](const raft::configuration& target) {
+/// The directory keeps its voters while a restore has demoted those of this group.
+change_gate::preparation membership_changes::preparation(codec::membership_request asked) const {
+  return [this, asked = std::move(asked)](const raft::configuration& target) {
     const auto& placement = replica_.node.placement;
-    return !placement ||
+    return !placement || former_voters(target, asked) != 0 ||
            placement->prepare_change(replica_.spec.id, replica_.core->peers(), target);
   };
 }
@@ -166,9 +167,9 @@ void membership_changes::carry_out(change_request&& r) {
     auto book = book_after(r.wanted, target->members(), *replica_.facts().nodes,
                            system_now<std::chrono::microseconds>());
     if (!book) return r.done->fail(error_code::invalid_argument, book.error());
-    wanted.context = context_of(*std::move(book), stage.to_vote, closed_below(*target, r.wanted));
+    wanted.context = context_of(*std::move(book), stage.to_vote, former_voters(*target, r.wanted));
   }
-  if (!gate_.admit(core, wanted, r, preparation())) return;
+  if (!gate_.admit(core, wanted, r, preparation(r.wanted))) return;
 
   const auto at = core.propose_configuration(wanted);
   if (!at) return decline(std::move(r), at.error());
@@ -238,7 +239,7 @@ void membership_changes::promote_learner(clock::time_point now) {
       {.transition = raft::joint_transition::automatic,
        .changes = {{raft::change_kind::add_voter, ready}},
        .context = context_of(facts.nodes->book_of(core.peers().members()), others,
-                             closed_below(core.peers()))});
+                             former_voters(core.peers()))});
   if (!at) return;
   actors::log_as(replica_.spec.routine(),
                  "group {}: node {} has caught up; promoting it to voter at index {}",
@@ -275,7 +276,7 @@ void membership_changes::follow_plan(clock::time_point now) {
   const auto target = raft::next_configuration(core.peers(), *step.change);
   if (!target) return;
   step.change->context = context_of(facts.nodes->book_of(target->members()), {},
-                                    closed_below(*target), step.generation);
+                                    former_voters(*target), step.generation);
   const auto at = core.propose_configuration(*step.change);
   if (const auto text = describe_change(*step.change); at && !text.empty()) {
     actors::log_as(replica_.spec.routine(), "group {}: {} at index {}", group, text,
@@ -285,19 +286,19 @@ void membership_changes::follow_plan(clock::time_point now) {
 
 // ---- what configuration entries carry ----------------------------------------------------------
 
-std::uint32_t membership_changes::closed_below(const raft::configuration& target,
-                                               const codec::membership_request& asked) const {
+std::uint32_t membership_changes::former_voters(const raft::configuration& target,
+                                                const codec::membership_request& asked) const {
   const auto& peers = replica_.core->peers();
   // A new group has no level for a moment.
   const auto level = std::max(agreement_.level(), replica_.facts().nodes->agreed());
   const bool closes =
       supports(level, codec::feature::closed_groups) && closes_group(asked, peers, target);
-  return replica_.closure.after(peers, target.members().size(), closes);
+  return replica_.closure.after(peers, target, closes);
 }
 
 raft::bytes membership_changes::context_of(codec::address_book book,
                                            const std::vector<raft::node_id>& to_vote,
-                                           std::uint32_t closed_below,
+                                           std::uint32_t former_voters,
                                            codec::generation generation) const {
   const auto& facts = replica_.facts();
   mark_to_vote(book, to_vote);
@@ -309,7 +310,7 @@ raft::bytes membership_changes::context_of(codec::address_book book,
   // A snapshot keeps only the newest context, so no entry may carry an older generation.
   generation = std::max(generation, generation_);
   return raft::bytes(
-      codec::encode_context({std::move(book), generation.term, generation.index, closed_below}));
+      codec::encode_context({std::move(book), generation.term, generation.index, former_voters}));
 }
 
 raft::bytes membership_changes::context_of_survivors(const raft::configuration& peers) {
@@ -331,7 +332,7 @@ void membership_changes::loaded(const persistence::group_state& data) {
 void membership_changes::appended(const raft::entries& entries) {
   for (const auto& e : entries) {
     if (e->type != raft::entry_type::configuration) continue;
-    if (const auto below = read_addresses(e->data)) replica_.closure.appended(*below);
+    if (const auto former = read_addresses(e->data)) replica_.closure.appended(*former);
   }
 }
 
@@ -342,7 +343,7 @@ void membership_changes::committed(const raft::entries& entries) {
 }
 
 void membership_changes::applied(const actors::reconfigured& entry) {
-  if (const auto below = read_addresses(entry.book)) replica_.closure.applied(*below);
+  if (const auto former = read_addresses(entry.book)) replica_.closure.applied(*former);
   std::erase_if(to_vote_, [&](raft::node_id id) { return !entry.peers.is_learner(id); });
   replica_.facts().nodes->follow(replica_.spec.id, entry.peers);
   agreement_.report();
@@ -361,7 +362,7 @@ std::optional<std::uint32_t> membership_changes::read_addresses(const raft::byte
   }
   facts.nodes->learn_of(as_read_by(book, facts.self, facts.birth), replica_.spec.id);
   to_vote_ = marked_to_vote(book);
-  return carried->closed_below;
+  return carried->former_voters;
 }
 
 void membership_changes::read_generation(const raft::bytes& context) {

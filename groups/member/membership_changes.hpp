@@ -70,18 +70,18 @@ class membership_changes {
   /// False if it has taken `r`. Drops the changes that the plan has made already.
   bool yield_to_plan(change_request& r);
   void carry_out(change_request&& r);
-  [[nodiscard]] change_gate::preparation preparation() const;
+  [[nodiscard]] change_gate::preparation preparation(codec::membership_request asked = {}) const;
   void promote_learner(clock::time_point now);
   void follow_plan(clock::time_point now);
   void pause_plan_until(clock::time_point time);
   [[nodiscard]] raft::bytes context_of(codec::address_book book,
                                        const std::vector<raft::node_id>& to_vote,
-                                       std::uint32_t closed_below,
+                                       std::uint32_t former_voters,
                                        codec::generation generation = {}) const;
   /// For the next entry, which has this `target`. `asked` is empty for the leader's own steps.
-  [[nodiscard]] std::uint32_t closed_below(const raft::configuration& target,
-                                           const codec::membership_request& asked = {}) const;
-  /// Returns the context's `closed_below`; none if the entry has no context.
+  [[nodiscard]] std::uint32_t former_voters(const raft::configuration& target,
+                                            const codec::membership_request& asked = {}) const;
+  /// Returns the context's `former_voters`; none if the entry has no context.
   std::optional<std::uint32_t> read_addresses(const raft::bytes& context);
   void read_generation(const raft::bytes& context);
 

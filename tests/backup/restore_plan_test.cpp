@@ -215,14 +215,23 @@ TEST_CASE("restore plan: its demotion closes the group, and an operator's does n
 
 TEST_CASE("restore plan: a group stays closed until a majority of its former voters is back") {
   const auto five = raft::make_configuration({node(1), node(2), node(3), node(4), node(5)});
+  const auto with = [](std::vector<raft::node_id> voters, std::vector<raft::node_id> learners) {
+    return raft::make_configuration(std::move(voters), std::move(learners));
+  };
+  const auto alone = with({node(1)}, {node(2), node(3), node(4), node(5)});
+  const auto two = with({node(1), node(2)}, {node(3), node(4), node(5)});
+  const auto three = with({node(1), node(2), node(3)}, {node(4), node(5)});
   groups::closure closure;
-  CHECK(closure.after(five, 5, false) == 0);
-  CHECK(closure.after(five, 5, true) == 3);
-  closure.appended(3);
+  CHECK(closure.after(five, alone, false) == 0);
+  CHECK(closure.after(five, alone, true) == 5);
+  closure.appended(5);
   closure.applied(0);  // an earlier entry
-  CHECK(closure.after(raft::make_configuration({node(1), node(2)}), 5, false) == 3);
-  CHECK(closure.after(raft::make_configuration({node(1), node(2), node(3)}), 5, false) == 0);
-  CHECK(closure.after(raft::make_configuration({node(1)}), 1, false) == 1);
+  CHECK(closure.after(two, three, false) == 5);
+  CHECK(closure.after(three, five, false) == 0);
+
+  // Node 6 has never voted, so the group does not wait for it once the voters are removed.
+  const auto with_learner = with({node(1)}, {node(2), node(3), node(4), node(5), node(6)});
+  CHECK(closure.after(with_learner, with({node(1)}, {node(6)}), false) == 1);
 }
 
 TEST_CASE("restore plan: a replica rejects a state for an empty group once its log has grown") {
@@ -240,15 +249,18 @@ TEST_CASE("restore plan: a replica rejects a state for an empty group once its l
   CHECK(takes(0));
 }
 
-TEST_CASE("restore plan: an app with a failed shard keeps its marks, and one with data does not") {
-  const groups::restore_plan plan{.backup = "b",
-                                  .groups = {wanted("bank:0"), wanted("shop:0"), wanted("shop:1")},
-                                  .origin = "backup b",
-                                  .is_marked = true,
-                                  .kept = {"mail:0"},
-                                  .failed = {{"bank:1", "lost"}, {"mail:0", "has data"}}};
+TEST_CASE("restore plan: an app with a failed shard keeps its marks") {
+  const groups::restore_plan plan{
+      .backup = "b",
+      .groups = {wanted("bank:0"), wanted("shop:0"), wanted("shop:1"), wanted("cart:0")},
+      .origin = "backup b",
+      .is_marked = true,
+      .kept = {"mail:0"},
+      .finished = {"cart"},
+      .has_records = true,
+      .failed = {{"bank:1", "lost"}, {"mail:0", "has data"}}};
   CHECK(groups::decode_plan(groups::encode_plan(plan)).value() == plan);
-  CHECK(groups::shards_to_unmark(plan) == std::vector<std::string>{"shop:0", "shop:1", "mail:0"});
+  CHECK(groups::shards_to_unmark(plan) == std::vector<std::string>{"shop:0", "shop:1"});
 }
 
 TEST_CASE("restore plan: it asks for a rescue wherever the loss of its node leaves no quorum") {

@@ -34,8 +34,8 @@ TEST_CASE("a configuration's context is its address book until it has a generati
   CHECK_FALSE(codec::decode_context(""));
 }
 
-TEST_CASE("a closed group's context has the voters that open it, also without a generation") {
-  const codec::configuration_context context{.book = {{node_id{4}, "h:1", 77}}, .closed_below = 2};
+TEST_CASE("a closed group's context counts its former voters, also without a generation") {
+  const codec::configuration_context context{.book = {{node_id{4}, "h:1", 77}}, .former_voters = 2};
   // On disk: do not change.
   CHECK(samples::to_hex(codec::encode_context(context)) == "940000c408919304a3683a314d02");
   CHECK(*codec::decode_context(codec::encode_context(context)) == context);

@@ -54,7 +54,7 @@ class RestoreFaultsTest(unittest.TestCase):
             cluster.nodes[0].kill()
         wait_until(lambda: cluster.try_ctl("rescue", "--yes").returncode == 0, "a rescue")
         cluster.wait_ready(cluster.running())
-        self.assert_rejected(cluster, "app", "start", "bank", why="unfinished.*restore --replace")
+        self.assert_rejected(cluster, "app", "start", "bank", why="unfinished.*restore FILE")
         self.assert_rejected(cluster, "backup", "--group", "bank", f"{file}2", why="unfinished")
         cluster.ctl("restore", "--replace", file)
         cluster.ctl("app", "start", "bank")

@@ -20,6 +20,7 @@ from sharded_cluster import ShardedCluster
 from waiting import PATIENCE_S, wait_until
 from worker_operations_test import final
 
+DIRECTORY = "cluster:directory"
 CHECKED = "incoming/plan"  # written after the check of the groups' data that follows the upload
 
 
@@ -91,12 +92,45 @@ class FixedGroupTest(unittest.TestCase):
         self.assertRegex(done.stderr.decode(), "catching up|has data already")
         self.assertEqual(value_of(second, "live-0")[0], 200)
 
+    def test_a_restore_that_another_one_has_overtaken_fails(self):
+        cluster, first = self.start(3)
+        second = cluster.nodes[1]
+        self.assertEqual(put(second, "other").status, 200)
+        ctl_json(cluster.endpoints(), "backup", "--group", KV, self.file + "2")
+        with paused_restore(self, first, CHECKED, first.http_address, self.file,
+                            "--replace") as run:
+            ctl_json(second.http_address, "restore", "--replace", self.file + "2")
+            wait_until(lambda: first.group(KV)["applied"] > 1_000_000, "the other state")
+        assert_fails(self, run, 1, "has overtaken this one")
+
+    def test_a_repetition_through_another_node_changes_nothing(self):
+        cluster, first = self.start(3)
+        ctl_json(first.http_address, "restore", self.file)
+        self.assertEqual(put(first, "late").status, 200)
+        other = next(node for node in cluster.nodes[1:] if node.group(KV)["role"] != "leader")
+        changes = other.log.read_text().count("group kv: changing its members")
+        self.assertEqual(ctl_json(other.http_address, "restore", self.file)["written_since"], [KV])
+        self.assertEqual(other.log.read_text().count("group kv: changing its members"), changes)
+
+    def test_the_same_command_finishes_a_restore_whose_node_is_lost(self):
+        cluster, first = self.start(3)
+        others = ",".join(node.http_address for node in cluster.nodes[1:])
+        with paused_restore(self, first, "restored-kv", first.http_address, self.file):
+            first.kill()
+        wait_until(lambda: b"troupectl rescue" in ctl(others, "restore", self.file).stderr,
+                   "the advice")
+        wait_until(lambda: ctl(others, "rescue", "--yes").returncode == 0, "a rescue")
+        ctl_json(others, "restore", self.file)
+        self.assertEqual(value_of(cluster.nodes[1], "saved"), (200, b"1"))
+
     def test_the_only_voter_takes_no_write_even_after_a_restart(self):
         cluster, first = self.start(3)
         _, second, third = cluster.nodes
         with paused_restore(self, first, "restored-kv", first.http_address, self.file,
                             "--replace") as run:
             self.assertTrue(put(second, "alone", timeout_ms=1000).retriable())
+            self.assertIn(b"closed by a restore", put(first, "alone", timeout_ms=1000).body)
+            self.assertEqual(voters(first, DIRECTORY), [1, 2, 3])
             second.kill()
             third.kill()
         run.kill()
@@ -135,6 +169,14 @@ class AppTest(unittest.TestCase):
             bank.call(self.first, bank.ACCOUNTS[0], "deposit", amount=7)
         assert_fails(self, run, 1, "has data already")
         self.assertEqual(bank.audit(self.first)["balance"], 7)
+
+    def test_an_app_with_data_runs_again_before_the_other_groups_are_restored(self):
+        self.cluster.ctl("backup", self.file)
+        with paused_restore(self, self.first, CHECKED, self.first.http_address, self.file):
+            bank.call(self.first, bank.ACCOUNTS[0], "deposit", amount=7)
+            self.cluster.nodes[2].pause()  # the other groups wait for this voter
+        wait_until(lambda: self.first.group(KV)["applied"] > 1_000_000, "the state of kv")
+        self.assertFalse(bank.status(self.first)["restore_unfinished"])
 
     def test_the_same_command_finishes_a_restore_whose_node_is_lost(self):
         cluster, second = self.cluster, self.cluster.nodes[1]

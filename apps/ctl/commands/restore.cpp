@@ -113,7 +113,18 @@ class restore_run {
     line_.clear();
     warn_of_other_layouts(session_, kinds_);
     is_repeated_ = *state == "done";
-    return verify(is_repeated_ ? "nothing to do: this backup is already restored" : "restored");
+    std::vector<std::string> empty;
+    for (const auto& each : saved_) {
+      const bool is_shard = codec::app_of_shard(each.group.name) != each.group.name;
+      if (is_shard && each.group.index.is_none()) empty.push_back(each.group.name);
+    }
+    auto verified =
+        verify(is_repeated_ ? "nothing to do: this backup is already restored" : "restored");
+    if (!verified || empty.empty()) return verified;
+    return backup_fails(exit_unreachable,
+                        "the backup is restored, but it is incomplete. These shards were saved "
+                        "without data, and are restored empty: " +
+                            names_text(empty));
   }
 
  private:

@@ -102,7 +102,7 @@ error unfinished_restore(const std::string& app, const restore_mark& mark) {
   return {error_code::refused,
           "the restore of app " + app +
               " is unfinished, so its shards may hold data of different times. Wait for it, or if "
-              "its node is lost, run: troupectl restore --replace FILE",
+              "its node is lost, repeat it: troupectl restore FILE, with the same options",
           {},
           error_reason::app_stopped};
 }

@@ -151,7 +151,7 @@ violations check_unfinished_restore(int shards_done) {
   for (int i = 0; i < 4; ++i) {
     static_cast<void>(b.sim.leader(i));
     const auto started = b.sim.await(b.sim.shard_group(i).propose(encode(start_command{})));
-    if (started || !Catch::Contains("troupectl restore --replace").match(started.error().message)) {
+    if (started || !Catch::Contains("troupectl restore FILE").match(started.error().message)) {
       found.insert("started");
     }
     if (b.sim.call(b.accounts[i], bank::deposit{1})) found.insert("written");
