@@ -235,6 +235,19 @@ bool restorer::has_restored(const std::vector<std::string>& groups, const std::s
   });
 }
 
+/// Whether a later restore, perhaps through another node, has replaced what `plan` restored.
+bool restorer::was_replaced(const restore_plan& plan) {
+  if (!plan.attempt.empty() && plan.has_records && !plan.origin.empty()) {
+    return !placed_->are_restored(names_in(plan), plan.origin);
+  }
+  return std::ranges::any_of(plan.groups, [this](const restored_group& group) {
+    const auto entry = node_->inside().groups->find(group.name);
+    if (!entry || group.at.is_none()) return false;
+    const auto record = restore_record_of(*states_, entry->id());
+    return record && record->at > group.at;
+  });
+}
+
 error restorer::objection_to(const std::vector<std::string>& groups, const std::string& origin) {
   if (const auto stranded = stranded_among(groups, false); !stranded.empty()) {
     return {error_code::no_leader, stranded.begin()->second, {}};
@@ -354,7 +367,9 @@ raft::expected<restore_progress, error> restorer::begin(wanted_restore wanted) {
   }
   // First, because the directory may have lost its voter too.
   if (auto why = objection_to(wanted.groups, {}); why.code != error_code::ok) {
-    return raft::unexpected(std::move(why));
+    // A restore that still runs needs no rescue.
+    auto other = placed_ ? placed_->other_restore() : error{};
+    return raft::unexpected(std::move(other.code == error_code::ok ? why : other));
   }
   if (!wanted.replace) wanted.origin = "backup " + wanted.backup;
   const auto last = last_plan();
@@ -372,7 +387,8 @@ raft::expected<restore_progress, error> restorer::begin(wanted_restore wanted) {
   if (!created) return raft::unexpected(created.error());
   const bool is_intact =
       !repeats_failed && created->empty() && !(last && has_removed_groups(*node_, *last));
-  if (!wanted.replace && is_intact && last_restored(directory_) == wanted.backup) {
+  if (!wanted.replace && is_intact && last_restored(directory_) == wanted.backup &&
+      !(last && was_replaced(*last))) {
     return restore_progress{
         restore_state::done, wanted.backup, wanted.groups.size(), wanted.groups.size(), {}};
   }

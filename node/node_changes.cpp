@@ -116,6 +116,12 @@ void remove_once(node& via, raft::node_id id, const outcome_handler& done) {
   });
 }
 
+error check_abandoned(node& via, raft::node_id id) {
+  auto why = groups::check_no_unregistered(via, id, via.inside().options.abandoned);
+  if (why.code != error_code::ok) why.message += "; or name it in node_options::abandoned";
+  return why;
+}
+
 }  // namespace
 
 void node::enable_placement(const placement_options& options, std::chrono::milliseconds timeout,
@@ -138,7 +144,7 @@ void node::add_node(raft::node_id id, const std::string& address, std::chrono::m
 void node::remove_node(raft::node_id id, std::chrono::milliseconds timeout,
                        std::function<void(error)> done) {
   const auto step = [this, id](const auto& then) {
-    const auto why = groups::check_no_unregistered(*this, id);
+    const auto why = check_abandoned(*this, id);
     why.code == error_code::ok ? remove_once(*this, id, then) : then(why);
   };
   repeat_for(*this, timeout, step, std::move(done));
@@ -147,7 +153,7 @@ void node::remove_node(raft::node_id id, std::chrono::milliseconds timeout,
 void node::replace_node(raft::node_id id, const std::string& address,
                         std::chrono::milliseconds timeout, std::function<void(error)> done) {
   const auto step = [this, id, address](const auto& then) {
-    const auto why = groups::check_no_unregistered(*this, id);
+    const auto why = check_abandoned(*this, id);
     why.code == error_code::ok ? groups::replace_node(*this, id, address, then) : then(why);
   };
   repeat_for(*this, timeout, step, std::move(done));

@@ -25,7 +25,7 @@ void add_node(node& via, raft::node_id id, std::string address, std::function<vo
 
 /// Call it before the next two. Error refused: a group, app or kind that is not `ignored` has data,
 /// but no node runs it. Nothing copies that data, so it would be lost with its nodes.
-error check_no_unregistered(node& via, raft::node_id id, const std::set<std::string>& ignored = {});
+error check_no_unregistered(node& via, raft::node_id id, const std::set<std::string>& ignored);
 
 /// Drains the node, and succeeds once it has left the cluster, or if it is unknown. The caller
 /// checks first whether the drain can finish (placement::check_drain).

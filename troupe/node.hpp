@@ -9,6 +9,7 @@
 #include <future>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -108,6 +109,9 @@ struct node_options {
   std::uint32_t weight = 1;
   /// Beyond this size of all groups' logs together, the longest are compacted.
   std::uint64_t node_log_bytes_max = std::uint64_t{4} << 30U;
+  /// Groups, apps and kinds that no node runs any more, and whose data may be lost. Nothing copies
+  /// such data, so any other makes node::remove_node() and replace_node() fail with refused.
+  std::set<std::string> abandoned{};
 };
 
 /// For node::enable_placement(). See docs/concepts/scale-out.md.

@@ -13,7 +13,7 @@ struct log_total {
   /// What the logs count towards the node's limit; see groups/member/log_retention.hpp.
   std::atomic<std::uint64_t> weight{0};
   std::atomic<std::uint64_t> kept_weight{0};      ///< of the logs that are kept for a member
-  std::atomic<std::uint64_t> transfer_weight{0};  ///< of those kept for a snapshot's recipient
+  std::atomic<std::uint64_t> transfer_weight{0};  ///< of those kept for one that is not absent
   std::atomic<std::uint64_t> replicas{0};
   /// Idle replicas are not asked to compact again before this time.
   std::atomic<std::chrono::steady_clock::time_point> next_sweep{};

@@ -84,7 +84,7 @@ struct sender {
   }
 
   template <class Request>
-  void request(const group_actor_handle& to, Request sent) {
+  void request(const group_actor_handle& to, const Request& sent) {
     const auto done = std::make_shared<std::promise<std::string>>();
     pending.push_back(done->get_future());
     caf::anon_send(

@@ -120,6 +120,31 @@ TEST_CASE("a removal that no other node can make up for says so, and changes not
   CHECK_FALSE(c.at(1).inside().cluster->snapshot()->nodes.at(node_id{3}).is_draining);
 }
 
+TEST_CASE("a group that no node runs prevents a removal, unless it is abandoned") {
+  std::set<std::string> abandoned;
+  cluster c(3, {"counter"}, [&](node_options& o) { o.abandoned = abandoned; });
+  for (auto& [id, each] : c.nodes()) {
+    REQUIRE(each->add(std::make_shared<counter>("old")).code == error_code::ok);
+  }
+  REQUIRE(c.at(1).group("old").propose("1").get());
+  REQUIRE(eventually([&] { return cluster::same_content(c.at(1), c.at(2), "old"); }));
+  REQUIRE(c.at(1).enable_placement().get().code == error_code::ok);
+  const auto restart = [&](node_id id) {
+    c.stop(id);
+    c.start(id);
+    c.at(id.value()).finish_adding();
+  };
+  for (const auto& [id, address] : c.members()) restart(id);
+  // No other node could take its replicas, so the removal does not begin in any case.
+  const auto removal = [&] { return c.at(1).remove_node(node_id{3}, 1s).get(); };
+  REQUIRE(eventually([&] { return removal().code == error_code::refused; }));
+  CHECK_THAT(removal().message, Catch::Contains("no node runs old"));
+
+  abandoned = {"old"};
+  restart(node_id{1});
+  CHECK(eventually([&] { return removal().message.find("add a node") != std::string::npos; }));
+}
+
 TEST_CASE("a program replaces a node that has lost its disk") {
   cluster c(3);
   REQUIRE(c.at(1).enable_placement().get().code == error_code::ok);

@@ -37,6 +37,8 @@ def has_3_in(*names):
 
 VOTERS = shown("voter", "voter", "voter")
 GROUPS = (200, b'{"node":1,"groups":[{"name":"kv"},{"name":"strings"}]}')
+# A removal from all groups also looks for unregistered ones, on every node.
+SURVEY = [GROUPS, knows(), GROUPS]
 POSSIBLE = (200, b'{"possible":true}')
 CHECK = "/admin/v1/members/check"
 
@@ -66,7 +68,7 @@ class Member(unittest.TestCase):
         self.assertTrue(posted[0]["changes"][0]["voter"])
 
     def test_all_groups_are_changed_when_none_is_named(self):
-        answers = [GROUPS, POSSIBLE, VOTERS, COMMITTED, VOTERS, COMMITTED]
+        answers = [*SURVEY, POSSIBLE, VOTERS, COMMITTED, VOTERS, COMMITTED]
         said, posted = self.run_ctl(answers, "member", "remove", "1")
         self.assertEqual(said, "kv: removed 1\nstrings: removed 1\n")
         self.assertEqual(posted, [{"changes": [{"op": "remove", "id": 1}]}] * 2)
@@ -80,13 +82,13 @@ class Member(unittest.TestCase):
             self.assertEqual((len(self.targets), self.stderr), (2 + len(views), ""))
 
     def test_an_endpoint_that_does_not_apply_a_removal_is_named(self):
-        self.run_ctl([GROUPS, POSSIBLE, *2 * [VOTERS, COMMITTED], knows(3)],
+        self.run_ctl([*SURVEY, POSSIBLE, *2 * [VOTERS, COMMITTED], knows(3)],
                      "member", "remove", "3")
         self.assertRegex(self.stderr, r"127.0.0.1:\d+ has not applied the removal of node 3")
 
     def test_no_group_is_changed_when_the_check_fails(self):
-        _, posted = self.run_ctl([GROUPS, error(422, "refused")], "member", "remove", "3", code=1)
-        self.assertEqual((self.targets[1:], posted), ([CHECK], []))
+        _, posted = self.run_ctl([*SURVEY, error(422, "refused")], "member", "remove", "3", code=1)
+        self.assertEqual((self.targets[len(SURVEY):], posted), ([CHECK], []))
 
     def test_the_check_waits_for_a_learner_and_is_skipped_on_an_older_node(self):
         learner = shown("voter", "learner")
@@ -168,14 +170,14 @@ class Member(unittest.TestCase):
         self.assertEqual(len(posted), 1)
 
     def test_a_refusal_is_final_and_the_other_groups_go_on(self):
-        answers = [GROUPS, POSSIBLE, VOTERS, error(400, "invalid_argument"), VOTERS, COMMITTED]
+        answers = [*SURVEY, POSSIBLE, VOTERS, error(400, "invalid_argument"), VOTERS, COMMITTED]
         said, posted = self.run_ctl(answers, "member", "remove", "1", code=1)
         self.assertEqual(said, "kv: failed: invalid_argument: so it is\nstrings: removed 1\n")
         self.assertIn("not applied to every group: invalid_argument", self.stderr)
         self.assertEqual(len(posted), 2)
 
     def test_json_has_a_result_for_each_group(self):
-        answers = [GROUPS, POSSIBLE, VOTERS, error(400, "invalid_argument"), VOTERS, COMMITTED]
+        answers = [*SURVEY, POSSIBLE, VOTERS, error(400, "invalid_argument"), VOTERS, COMMITTED]
         said, _ = self.run_ctl(answers, "--output", "json", "member", "remove", "1", code=1)
         self.assertEqual(json.loads(said), {"groups": [
             {"group": "kv", "result": "failed", "error": "invalid_argument: so it is"},

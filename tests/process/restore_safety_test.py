@@ -103,6 +103,19 @@ class FixedGroupTest(unittest.TestCase):
             wait_until(lambda: first.group(KV)["applied"] > 1_000_000, "the other state")
         assert_fails(self, run, 1, "has overtaken this one")
 
+    def test_a_repetition_fails_if_another_node_has_restored_another_backup_since(self):
+        cluster, first = self.start(3)
+        second = cluster.nodes[1]
+        ctl_json(first.http_address, "restore", self.file)
+        self.assertEqual(put(second, "other").status, 200)
+        ctl_json(cluster.endpoints(), "backup", "--group", KV, self.file + "2")
+        before = first.group(KV)["applied"]
+        ctl_json(second.http_address, "restore", "--replace", self.file + "2")
+        wait_until(lambda: first.group(KV)["applied"] >= before + 1_000_000, "the other state")
+        done = ctl(first.http_address, "restore", self.file)
+        self.assertEqual(done.returncode, 1, done.stdout)
+        self.assertIn(b"has data already", done.stderr)
+
     def test_a_repetition_through_another_node_changes_nothing(self):
         cluster, first = self.start(3)
         ctl_json(first.http_address, "restore", self.file)

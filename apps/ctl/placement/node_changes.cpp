@@ -199,8 +199,8 @@ outcome remove_placed_node(session& s, std::uint64_t id, const std::vector<std::
   // An interrupted removal may have taken the node out of the directory already.
   const auto drained = drain_node(s, id, true);
   if (!drained && drained.error().code != "unknown_peer") return raft::unexpected(drained.error());
-  if (auto done = complete_node_change(s, "DELETE", id, ignore_query(ignored), {}); !done)
-    return done;
+  auto done = complete_node_change(s, "DELETE", id, ignore_query(ignored), {});
+  if (!done) return done;
   await_removal(s, id);
   return report_node_change(s, id, "removed " + node_text(id));
 }
