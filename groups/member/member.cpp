@@ -409,8 +409,10 @@ void member::propose_together(std::vector<propose_request> batch, clock::time_po
       static_cast<std::uint64_t>(now.time_since_epoch() / std::chrono::milliseconds{1});
   const auto time_ms =
       in_session ? session_clock_.stamp(core().soft().term, steady_ms, system_now_ms()) : 0;
-  // A session must not pass for one of a later group that has the same name.
-  const auto id_offset = replica_.spec.is_of_kind ? replica_.spec.id.value() / 4 : 0;
+  // A session must not pass for one of a later group that has the same name, nor for one that a
+  // restore brings from another cluster. Their indexes can be equal, so IDs get a random offset.
+  const auto id_offset =
+      ((replica_.facts().birth * 0x9e3779b97f4a7c15ULL) ^ replica_.spec.id.value()) / 4;
   std::vector<raft::bytes> commands;
   commands.reserve(batch.size());
   for (const auto& r : batch) {

@@ -185,6 +185,16 @@ TEST_CASE("a change of nodes in progress ends when its node stops") {
   CHECK(pending.get().code == error_code::shutting_down);
 }
 
+TEST_CASE("the first sessions of two clusters have different IDs, so a restore cannot mix them") {
+  const auto first_session = [] {
+    cluster c(1);
+    return session::open(c.at(1).group("counter"), {.timeout = patience}).get().value().id();
+  };
+  const auto one = first_session();
+  const auto other = first_session();
+  CHECK(std::max(one, other) - std::min(one, other) > 1'000'000);
+}
+
 TEST_CASE("leaders return to the node with the highest election priority after it restarts") {
   std::vector<std::string> names;
   for (char last = 'a'; last < 'm'; ++last) names.push_back(std::string("group-") + last);
