@@ -51,6 +51,19 @@ class closure {
     return static_cast<std::uint32_t>(std::max(kept - removed, voters));
   }
 
+  /// The configuration for a rescue. The restore has demoted the survivors, and the rescue opens
+  /// the group, so they vote again: otherwise one disk would acknowledge its writes.
+  [[nodiscard]] raft::configuration reopened(const raft::configuration& now,
+                                             raft::configuration survivors) const {
+    auto& learners = survivors.learners;
+    while (lacks_voters(now) && survivors.voters.size() < newest() && !learners.empty()) {
+      survivors.voters.push_back(learners.front());
+      learners.erase(learners.begin());
+    }
+    std::ranges::sort(survivors.voters);
+    return survivors;
+  }
+
  private:
   [[nodiscard]] std::uint32_t newest() const { return appended_.value_or(applied_); }
   [[nodiscard]] bool lacks_voters(const raft::configuration& peers) const {

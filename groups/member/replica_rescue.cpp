@@ -96,7 +96,8 @@ std::optional<raft::write> replica_rescue::decide(const rescue_request& r) {
     return std::nullopt;
   }
   const auto missing = missing_members(core.peers(), view);
-  auto peers = raft::survivors_of(core.peers(), missing, view.self);
+  auto peers =
+      replica_.closure.reopened(core.peers(), raft::survivors_of(core.peers(), missing, view.self));
   auto context = changes_.context_of_survivors(peers);
   actors::log_warning("group {}: rescued after entry {}; continuing without {}", group,
                       to_string(view.last_index), listed(missing));
