@@ -106,11 +106,11 @@ std::shared_ptr<const placement::directory> placed_restore::directory() const {
   return directory_ ? directory_->snapshot() : std::make_shared<placement::directory>();
 }
 
-error placed_restore::other_restore() const {
+error placed_restore::other_restore(bool counts_shares) const {
   for (const auto& [id, reply] : calls_.call_all({{{"ask", "busy"}}})) {
     if (!reply) continue;  // like a node that is not reached
     const bool is_other = id != calls_.self() && reply->fields.at("coordinating") == true;
-    if (is_other || reply->fields.at("share") == true) {
+    if (is_other || (counts_shares && reply->fields.at("share") == true)) {
       return {error_code::change_pending,
               "node " + to_string(id) + " is restoring a backup; list all nodes in --endpoints",
               {}};
@@ -171,6 +171,12 @@ error placed_restore::objection_to_data(const std::vector<std::string>& groups,
 bool placed_restore::are_restored(const std::vector<std::string>& groups,
                                   const std::string& origin) const {
   return ask_voters(groups, {{{"ask", "restored"}, {"origin", origin}}}).code == error_code::ok;
+}
+
+bool placed_restore::is_current(const restore_plan& plan) const {
+  auto at = nlohmann::json::object();
+  for (const auto& group : plan.groups) at[group.name] = group.at.value();
+  return ask_voters(names_in(plan), {{{"ask", "current"}, {"at", at}}}).code == error_code::ok;
 }
 
 error placed_restore::ask_voters(const std::vector<std::string>& groups,
@@ -367,6 +373,16 @@ call_result placed_restore::answer(const call_message& request) {
     if (own_share_.has_restored(groups, fields.at("origin").get<std::string>())) {
       return call_message{};
     }
+    return reply_with({error_code::refused, "a group has another state", {}});
+  }
+  if (ask == "current") {
+    restore_plan own;
+    own.has_records = true;
+    for (const auto& name : groups) {
+      const raft::log_index at{fields.at("at").at(name).get<std::uint64_t>()};
+      own.groups.push_back({name, at, {}});
+    }
+    if (own_share_.is_current(own)) return call_message{};
     return reply_with({error_code::refused, "a group has another state", {}});
   }
   if (ask == "check" && fields.contains("may_be_stranded")) {

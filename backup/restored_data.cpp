@@ -110,6 +110,29 @@ error check_replica_is_empty(node& on, const state_copies& states, raft::group_i
   return {*has_data ? error_code::refused : error_code::no_leader, std::move(why), {}};
 }
 
+bool are_latest_restores(node& on, const state_copies& states,
+                         const std::vector<restored_group>& groups) {
+  for (std::span rest(groups); !rest.empty();) {
+    const auto batch = rest.first(std::min(rest.size(), barriers_in_flight_max));
+    rest = rest.subspan(batch.size());
+    std::vector<group_entry_ptr> replicas;
+    std::vector<raft::log_index> restored_at;
+    for (const auto& group : batch) {
+      auto entry = on.inside().groups->find(group.name);
+      if (!entry) continue;
+      replicas.push_back(std::move(entry));
+      restored_at.push_back(group.at);
+    }
+    const auto end = clock::now() + committed_state_timeout;
+    if (await_committed_state(on, replicas, end).code != error_code::ok) return false;
+    for (std::size_t i = 0; i < replicas.size(); ++i) {
+      const auto record = restore_record_of(states, replicas[i]->id());
+      if (!record || record->at > restored_at[i]) return false;
+    }
+  }
+  return true;
+}
+
 error check_groups_are_empty(node& on, const state_copies& states,
                              const std::vector<std::string>& groups, const std::string& origin) {
   std::vector<group_entry_ptr> replicas;

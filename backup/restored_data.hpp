@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "backup/restore_plan.hpp"
 #include "backup/state_copies.hpp"
 
 namespace troupe::groups {
@@ -32,6 +33,11 @@ raft::expected<restore_record, error> restore_record_of(const state_copies& stat
 /// faulty, so that its log may have some.
 error check_replica_is_empty(node& on, const state_copies& states, raft::group_id group,
                              const std::string& name);
+
+/// Whether no later restore has replaced any of these groups, by their committed state. False if
+/// that cannot be read now. Leaves out the groups without a replica on this node.
+bool are_latest_restores(node& on, const state_copies& states,
+                         const std::vector<restored_group>& groups);
 
 /// Checks the committed state, by waiting until this node's replicas have applied it. Accepts the
 /// groups that are restored from `origin` already. Errors: refused, as above; no_leader if that

@@ -235,17 +235,10 @@ bool restorer::has_restored(const std::vector<std::string>& groups, const std::s
   });
 }
 
-/// Whether a later restore, perhaps through another node, has replaced what `plan` restored.
-bool restorer::was_replaced(const restore_plan& plan) {
-  if (!plan.attempt.empty() && plan.has_records && !plan.origin.empty()) {
-    return !placed_->are_restored(names_in(plan), plan.origin);
-  }
-  return std::ranges::any_of(plan.groups, [this](const restored_group& group) {
-    const auto entry = node_->inside().groups->find(group.name);
-    if (!entry || group.at.is_none()) return false;
-    const auto record = restore_record_of(*states_, entry->id());
-    return record && record->at > group.at;
-  });
+bool restorer::is_current(const restore_plan& plan) {
+  if (!plan.has_records) return true;
+  if (placed_ && mode() != placement::placement_mode::disabled) return placed_->is_current(plan);
+  return are_latest_restores(*node_, *states_, plan.groups);
 }
 
 error restorer::objection_to(const std::vector<std::string>& groups, const std::string& origin) {
@@ -367,8 +360,8 @@ raft::expected<restore_progress, error> restorer::begin(wanted_restore wanted) {
   }
   // First, because the directory may have lost its voter too.
   if (auto why = objection_to(wanted.groups, {}); why.code != error_code::ok) {
-    // A restore that still runs needs no rescue.
-    auto other = placed_ ? placed_->other_restore() : error{};
+    // A restore whose coordinator still runs needs no rescue.
+    auto other = placed_ ? placed_->other_restore(false) : error{};
     return raft::unexpected(std::move(other.code == error_code::ok ? why : other));
   }
   if (!wanted.replace) wanted.origin = "backup " + wanted.backup;
@@ -388,7 +381,10 @@ raft::expected<restore_progress, error> restorer::begin(wanted_restore wanted) {
   const bool is_intact =
       !repeats_failed && created->empty() && !(last && has_removed_groups(*node_, *last));
   if (!wanted.replace && is_intact && last_restored(directory_) == wanted.backup &&
-      !(last && was_replaced(*last))) {
+      (!last || is_current(*last))) {
+    if (auto other = placed_ ? placed_->other_restore() : error{}; other.code != error_code::ok) {
+      return raft::unexpected(std::move(other));
+    }
     return restore_progress{
         restore_state::done, wanted.backup, wanted.groups.size(), wanted.groups.size(), {}};
   }

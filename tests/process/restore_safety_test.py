@@ -1,6 +1,7 @@
 """Only --replace discards a write, whenever it comes and whichever node a restore loses."""
 
 import contextlib
+import json
 import os
 import pathlib
 import subprocess
@@ -15,7 +16,9 @@ from ctl import ctl, ctl_json, start_ctl
 from http_client import kv_target
 from kinds_test import GROUPS
 from many_groups_test import ManyGroupsCase
+from port_forward import port_forward
 from programs import program
+from sharded_backup_test import send
 from sharded_cluster import ShardedCluster
 from waiting import PATIENCE_S, wait_until
 from worker_operations_test import final
@@ -109,9 +112,7 @@ class FixedGroupTest(unittest.TestCase):
         ctl_json(first.http_address, "restore", self.file)
         self.assertEqual(put(second, "other").status, 200)
         ctl_json(cluster.endpoints(), "backup", "--group", KV, self.file + "2")
-        before = first.group(KV)["applied"]
         ctl_json(second.http_address, "restore", "--replace", self.file + "2")
-        wait_until(lambda: first.group(KV)["applied"] >= before + 1_000_000, "the other state")
         done = ctl(first.http_address, "restore", self.file)
         self.assertEqual(done.returncode, 1, done.stdout)
         self.assertIn(b"has data already", done.stderr)
@@ -203,8 +204,42 @@ class AppTest(unittest.TestCase):
         wait_until(lambda: cluster.try_ctl("rescue", "--yes").returncode == 0, "a rescue")
         cluster.wait_ready(cluster.running())
         cluster.ctl("restore", self.file)
+        for shard in range(4):
+            self.assertEqual(voters(second, f"bank:{shard}"), [2, 3])
         cluster.ctl("app", "start", "bank")
         self.assertEqual(bank.audit(second)["balance"], self.total)
+
+
+class PlacedRepetitionTest(unittest.TestCase):
+    def test_a_node_without_a_replica_notices_a_later_restore(self):
+        cluster = self.enterContext(ShardedCluster(4, shards=1))
+        cluster.start()
+        cluster.enable_placement()
+        cluster.wait_settled()
+        cluster.ctl("placement", "pause")
+        shard = next(each for each in cluster.wait_converged()["groups"] if each["name"] == "bank")
+        outside, = (node for node in cluster.nodes if node.id not in shard["voters"])
+        inside = cluster.node(shard["voters"][0])
+        early, late = (f"{cluster.directory}/{name}" for name in ("early", "late"))
+        bank.open_accounts(inside)
+        cluster.ctl("backup", "--group", "bank", early)
+        bank.transfer_between_all(inside)
+        cluster.ctl("backup", "--group", "bank", late)
+
+        def restore(node):
+            wanted = json.dumps({"backup": identity, "groups": ["bank"]})
+            return send(node, "POST", "/admin/v1/restore", wanted)
+
+        def restore_through(node, file):
+            with port_forward(node) as only:
+                cluster.try_ctl("restore", "--replace", file, at=only, timeout="2")
+            return wait_until(lambda: (now := node.get_json("/health/restore"))["state"] == "done"
+                              and now["backup"], "the restore")
+
+        identity = restore_through(outside, early)
+        self.assertEqual(restore(outside).json()["state"], "done")
+        restore_through(inside, late)
+        self.assertIn(b"has data already", restore(outside).body)
 
 
 class LostShareTest(ManyGroupsCase):
