@@ -154,15 +154,16 @@ TEST_CASE("a group that an older node leads is judged by what it told the planne
   CHECK(obstacles(seen, two) == "a unknown, b unknown");
 }
 
-TEST_CASE("a group without a leader is an obstacle, unless no program runs it") {
+TEST_CASE("a group without a leader is an obstacle, unless no program runs it and it is ignored") {
   auto seen = placed();
   seen.placement->groups["a"] = {{}, {one, two, three}, {one, two, three}};
   for (auto& node : seen.nodes) lose_leader(node, "a");
   CHECK(obstacles(seen, two) == "a no_leader");
   for (auto& node : seen.nodes) unregister(node, "a");
-  CHECK(obstacles(seen, {}).empty());
+  CHECK(obstacles(seen, {}) == "a unregistered");
+  CHECK(obstacles(seen, {}, {"a"}).empty());
   kill(seen, three);
-  CHECK(obstacles(seen, three).empty());
+  CHECK(obstacles(seen, three, {"a"}).empty());
 }
 
 TEST_CASE("a node that knows no voters yet approves no stop") {

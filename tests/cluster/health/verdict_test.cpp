@@ -399,7 +399,7 @@ TEST_CASE("each fault of an app is reported once, with its remedy") {
   CHECK_THAT(only_finding(with([](auto&, s& x) { x = {.is_stopped = true, .time_ms = 5}; })),
              Contains("troupectl app start shop"));
   CHECK_THAT(only_finding(with([](auto&, s& x) { x.is_stopped = x.is_restore_unfinished = true; })),
-             Contains("with --replace") && !Contains("app start"));
+             Contains("repeat the same command") && !Contains("app start"));
   CHECK_THAT(only_finding(with([](app_report& app, auto&) {
                app = {"x differs", true};
              })),

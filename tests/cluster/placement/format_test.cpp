@@ -106,7 +106,7 @@ TEST_CASE("the directory's rows have fixed bytes") {
 
 TEST_CASE("the row of a recreated shard says so until the shard has started") {
   fixture f("aaa");
-  f.given(create_app{"s", 1, {{group_id{8}, ids({3})}}});
+  f.given(create_app{"shop", 1, {{group_id{8}, ids({1, 2, 3})}}});
   f.given(set_paused{});
   const recreate_shard asked{group_id{8}, {group_9, ids({3})}};
   REQUIRE(apply(f.state, {.position = entry_4, .marks_replacements = true}, asked));

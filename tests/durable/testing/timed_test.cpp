@@ -34,12 +34,12 @@ TEST_CASE("deadlines outlast faults, a node that is down for days, and a restore
   const int seed = GENERATE(1, 2, 3, 4);
   const bool is_in_place = seed % 2 == 0;
   simulation cluster(locks_kind(), "locks:a", {.seed = seed});
-  REQUIRE(cluster.propose("acquire day ann 86400000"));
-  REQUIRE(cluster.propose("acquire week ann 604800000"));
+  const auto day = cluster.propose("acquire day ann 86400000").value().index;
+  const auto week = cluster.propose("acquire week ann 604800000").value().index;
   const auto saved = cluster.backup();
   cluster.random_faults(1min);
   cluster.heal();
-  CHECK(holder_in(cluster, "day") == "ann 1");
+  CHECK(holder_in(cluster, "day") == "ann " + to_string(day));
 
   cluster.kill(cluster.leader());
   for (int node = 1; node <= cluster.nodes(); ++node) cluster.set_clock_offset(node, 72h);
@@ -55,7 +55,7 @@ TEST_CASE("deadlines outlast faults, a node that is down for days, and a restore
     read = cluster.query("changes 2", wait);
   }
   CHECK(cluster.query("changes 2").value().data.view() == "3 expired day ann\n");
-  CHECK(holder_in(cluster, "week") == "ann 2");
+  CHECK(holder_in(cluster, "week") == "ann " + to_string(week));
 }
 
 TEST_CASE("expiries that leave work behind come 10 ms apart") {
