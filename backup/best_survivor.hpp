@@ -30,7 +30,10 @@ inline raft::expected<std::size_t, std::string> best_survivor(
   for (const auto& each : all) {
     if (!has(responded, each.self)) responded.push_back(each.self);
     const bool is_member = has(best->reached, each.self) || has(best->lost, each.self);
-    if (is_member || each.quorum != quorum_state::present) continue;
+    // A replica that has missed its removal still counts on the others. A rescued node would not
+    // accept its connection.
+    const bool is_outdated = has(each.reached, best->self);
+    if (is_member || is_outdated || each.quorum != quorum_state::present) continue;
     return obstacle(each, "was removed by a rescue and is running in a second cluster: stop it");
   }
   // A node on a copied directory votes only after contacting every voter. The last survivor needs

@@ -63,7 +63,9 @@ class Operator:
         self.cluster.bring_back(*self.cluster.nodes)
         self.cluster.wait_all_ready()
         if self.cluster.is_placed:
-            self.commands.repeat("placement", "enable", "--replicas", REPLICAS)
+            # A restore waits for a node that is down until placement has found it to be lost.
+            self.commands.repeat("placement", "enable", "--replicas", REPLICAS,
+                                 "--repair-after", "30s")
 
     def wait_for_clients(self, successes):
         wanted = [count + successes for count in self.clients.successes]
@@ -325,9 +327,14 @@ class Operator:
         self.commands.repeat("rescue", "--yes",
                              meanwhile=self.commands.disturbance(choice, survivors, kinds))
         self.wait_for_clients(2)
+        # If no group has lost its quorum, the rescue has removed no node.
+        members = {each["id"] for each in survivors[0].get_json("/admin/v1/node")["members"]}
         for node in lost:
             self.bring_back(node)
-            self.commands.repeat("member", "add", node.id, node.peer_address, "--promote")
+            if node.id in members:
+                self.commands.repeat("member", "replace", node.id, at=survivors)
+            else:
+                self.commands.repeat("member", "add", node.id, node.peer_address, "--promote")
         if self.cluster.is_placed:
             self.commands.repeat("placement", "resume")
 
@@ -350,14 +357,17 @@ class Operator:
                 for problem in replica.get("problems", []) if problem["kind"] == "suspended"}
 
     def wait_suspended(self, faulty):
-        """Until each of these nodes has a suspended replica, or none of that group."""
+        """Until each of these nodes has a suspended replica, or is no voter of that group. A new
+        learner may never get the entry, because a suspended leader sends no snapshot."""
         def suspended():
             found = self.suspensions()
             if not found:
                 return None
             group, problem = next(iter(found.values()))
-            shown = [self.cluster.replicas(node) for node in faulty if node not in found]
-            return all(each and group not in each for each in shown) and (group, problem)
+            shown = self.cluster.replicas(next(iter(found))).get(group)
+            voters = shown and {each["id"] for each in shown["members"] if each["voter"]}
+            pending = [node for node in faulty if node not in found]
+            return voters and all(node.id not in voters for node in pending) and (group, problem)
 
         return wait_until(suspended, "the faulty replicas are suspended", poll_s=POLL_S)
 
