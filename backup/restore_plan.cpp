@@ -351,6 +351,10 @@ std::vector<raft::node_id> remaining_voters(const restored_group& wanted,
   auto voters = wanted.voters;
   // Only the leader's configuration is surely the newest.
   if (now.soft.role != raft::role::leader) return voters;
+  // A promotion that was pending when the restore began, and that the restore is about to undo.
+  for (const auto id : now.peers.voters) {
+    if (!placement::has(voters, id)) voters.insert(std::ranges::lower_bound(voters, id), id);
+  }
   std::erase_if(voters, [&](raft::node_id id) { return !now.peers.contains(id); });
   if (cluster.mode == placement::placement_mode::disabled) return voters;
   std::erase_if(voters, [&](raft::node_id id) {

@@ -285,6 +285,14 @@ TEST_CASE("restore plan: it does not wait for a voter that an operator has remov
   CHECK(groups::remaining_voters(wanted("a"), now, {}, 0) == wanted("a").voters);
 }
 
+TEST_CASE("restore plan: a learner that is promoted meanwhile gets its vote back") {
+  auto planned = wanted("a");
+  planned.voters = {node(1), node(3)};
+  auto now = group_of("a").core;
+  now.peers = raft::make_configuration({node(1), node(2)}, {node(3)});
+  CHECK(groups::remaining_voters(planned, now, {}, 0) == std::vector{node(1), node(2), node(3)});
+}
+
 TEST_CASE("restore plan: a group's record names the restore, unless that replaced data") {
   // On disk: do not change.
   CHECK(groups::encode_restore_record({at, "backup b"}) == "1000 backup b");
