@@ -75,8 +75,9 @@ restore_record decode_restore_record(std::string_view value) {
   const auto space = value.find(' ');
   if (space == std::string_view::npos) return {};
   std::uint64_t at = 0;
-  const auto [end, failure] = std::from_chars(value.data(), value.data() + space, at);
-  if (failure != std::errc{} || end != value.data() + space) return {};
+  const auto digits = value.substr(0, space);
+  const auto [end, failure] = std::from_chars(digits.data(), digits.data() + digits.size(), at);
+  if (failure != std::errc{} || end != digits.data() + digits.size()) return {};
   return {raft::log_index{at}, std::string(value.substr(space + 1))};
 }
 
