@@ -45,7 +45,7 @@ std::vector<shown_problem> problems_across(const std::vector<group_listing>& lis
 /// Fails if an endpoint stores a group that no node runs, unless its name or that of its app or
 /// kind is `ignored`. Nothing copies such a group, so it would be lost with the nodes that have it.
 outcome check_no_unregistered(const session& s, const std::vector<std::string>& ignored);
-/// The option that fills `ignored`. It does not read TROUPE_IGNORE, which may be set for good.
+/// The option that fills `ignored`. It does not read TROUPE_IGNORE, which may always be set.
 void add_ignore_option(CLI::App& app, std::vector<std::string>& ignored);
 /// "suspended: group orders on nodes 1, 2: MESSAGE"
 std::string problem_line(const shown_problem& problem);

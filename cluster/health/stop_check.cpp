@@ -185,7 +185,7 @@ class group_quorum {
   std::vector<const replica_report*> replicas_;
 };
 
-/// Nothing copies a group that no node runs, so each replaced disk takes one replica for good. A
+/// Nothing copies a group that no node runs, so each replaced disk destroys one replica. A
 /// group that still runs somewhere is no obstacle, or a rollout could not be taken back.
 void add_unregistered(const cluster_picture& cluster, const node_set& candidates,
                       const std::set<std::string>& ignored, std::vector<stop_obstacle>& out) {
