@@ -142,13 +142,6 @@ raft::entry_ptr take_entry(cursor& c, const std::shared_ptr<const void>& owner) 
   return c.ok() ? std::move(e) : nullptr;
 }
 
-std::string encode_entry(const raft::entry& e) {
-  std::string out;
-  out.reserve(e.data.size() + 40);
-  append_entry(e, out);
-  return out;
-}
-
 void append_entry(const raft::entry& e, std::string& out) {
   string_sink sink{out};
   string_packer p(sink);

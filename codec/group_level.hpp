@@ -23,13 +23,12 @@ enum class group_level : std::uint32_t {
   level_6 = 6,
   level_7 = 7,
   level_8 = 8,
-  // Released names.
-  first = level_0,
-  second = level_1,
-  third = level_2,
 };
 
 constexpr group_level newest_group_level = group_level::level_8;
+/// The level of the previous release. A running cluster has at least this one, so only the code
+/// that interprets stored entries and rows asks for a feature up to it. Each release raises it.
+constexpr group_level oldest_live_level = group_level::level_7;
 
 /// The data of a `level` entry, and of the record in a group's state.
 struct agreement {

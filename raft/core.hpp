@@ -239,8 +239,6 @@ class core {
   [[nodiscard]] bool awaits_election() const;
   /// Forgets the leader without waiting for the timeout; used when it is known to be gone.
   void forget_leader();
-  /// Ends quiescence, if any.
-  [[deprecated("use unreachable(peer), which ends quiescence")]] void wake() { end_quiescence(); }
 
   // ---- storage ----------------------------------------------------------------------------
   /// The write with this sequence, and all before it, are durable.
@@ -285,11 +283,6 @@ class core {
   [[nodiscard]] log_index first() const { return log_.first(); }
   /// The configuration in force.
   [[nodiscard]] const configuration& peers() const { return configurations_.latest(); }
-  /// The term of the entry at `index`, none when the log does not hold it.
-  [[nodiscard, deprecated("each entry of output.committed has its term")]] std::optional<term>
-  term_at(log_index index) const {
-    return log_.term_at(index);
-  }
 
  private:
   // Each concern has a file of its own, the public calls that belong to it included.
@@ -470,8 +463,8 @@ class core {
   bool may_bundle_ = false;
   bool has_voted_ = false;             ///< for another member, whose outcome is not known yet
   std::vector<node_id> disconnected_;  ///< as link_changed() has reported
-  std::uint64_t promised_until_ = 0;  ///< lease reads: until then no election of ours, no vote
-  std::uint64_t polls_ = 0;           ///< the number of the newest member_poll
+  std::uint64_t promised_until_ = 0;   ///< lease reads: until then no election of ours, no vote
+  std::uint64_t polls_ = 0;            ///< the number of the newest member_poll
   std::optional<raft::conflict> conflict_;  ///< once set, this replica takes no further part
 
   output out_;  ///< gathers until it is taken; `write`, `committed` and `soft` are made last

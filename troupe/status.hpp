@@ -79,7 +79,7 @@ struct group_status {
   /// The longest time that the processor took for a batch of entries in the last 10 s.
   std::chrono::nanoseconds apply_longest{};
   bool available = true;  ///< false while the group's actor is being restarted
-  codec::group_level level = codec::group_level::first;  ///< its feature level
+  codec::group_level level = codec::group_level::level_0;  ///< its feature level
   std::uint64_t pending_proposals_max = 0;
   std::chrono::nanoseconds leaderless{};  ///< for how long no leader has been known here
   bool replicas_differ = false;           ///< another node holds other data at the same entry

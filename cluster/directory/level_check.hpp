@@ -46,7 +46,7 @@ inline std::size_t groups_limit_at(codec::group_level of_directory) {
 
 inline std::size_t groups_limit(const local_groups& groups) {
   const auto entry = groups.find(placement::directory_group);
-  return groups_limit_at(entry ? entry->level() : codec::group_level::first);
+  return groups_limit_at(entry ? entry->level() : codec::group_level::level_0);
 }
 
 inline error check_placement_level(const node_facts& facts, const std::string& what) {

@@ -17,7 +17,7 @@ namespace troupe::groups {
 /// What a prepared state presumes of the replica. It travels in the term field, because this
 /// message never leaves the node.
 struct state_premise {
-  codec::group_level level = codec::group_level::first;
+  codec::group_level level = codec::group_level::level_0;
   /// The log ended here when the group was found to be empty. None if its data may be discarded.
   raft::log_index empty_at{};
 

@@ -38,11 +38,11 @@ class group_entry {
         id_(id),
         app_(std::move(app)),
         exact_name_(is_of_kind ? codec::exact_group_name(name_, id) : std::string{}),
-        not_taken_(std::make_shared<const error>(
-            error{error_code::no_leader,
-                  "group " + codec::quoted_group(exact_name()) +
-                      " was restarted before it accepted the request",
-                  {}})) {}
+        not_taken_(
+            std::make_shared<const error>(error{error_code::no_leader,
+                                                "group " + codec::quoted_group(exact_name()) +
+                                                    " was restarted before it accepted the request",
+                                                {}})) {}
 
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] raft::group_id id() const { return id_; }
@@ -166,7 +166,7 @@ class group_entry {
   std::atomic<bool> has_snapshot_part_{false};
   std::atomic<bool> is_copy_known_{false};
   std::atomic<std::uint64_t> copied_at_{0};
-  std::atomic<codec::group_level> level_{codec::group_level::first};
+  std::atomic<codec::group_level> level_{codec::group_level::level_0};
   actors::published<group_actor> actor_;
   newest_batch proposals_;
   actors::published<difference> differs_;

@@ -62,14 +62,14 @@ TEST_CASE("entries that hold no command are applied without troubling the proces
 TEST_CASE("a level counts from its own index on, and the member hears of it") {
   caller_rig r;
   auto level = std::make_shared<raft::entry>(
-      *make_entry(2, 2, codec::encode_agreement({codec::group_level::second, 7})));
+      *make_entry(2, 2, codec::encode_agreement({codec::group_level::level_1, 7})));
   level->type = raft::entry_type::level;
   r.commit({make_entry(2, 1, "a"), level, make_entry(2, 3, "b")});
   r.t.run();
   CHECK(r.processor->batches == std::vector<std::vector<std::string>>{{"a"}, {"b"}});
   CHECK(persistence::agreement_of(*r.data->own_view()) ==
-        codec::agreement{codec::group_level::second, 7});
-  CHECK(r.member->levels == std::vector{codec::group_level::second});
+        codec::agreement{codec::group_level::level_1, 7});
+  CHECK(r.member->levels == std::vector{codec::group_level::level_1});
 }
 
 TEST_CASE("a proposal whose entry was replaced hears that it surely did not happen") {

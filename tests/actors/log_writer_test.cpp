@@ -46,7 +46,8 @@ struct writer_rig {
   /// The next write of a group: its members agree on the second level.
   void append_level(const actors::log_writer_actor& to, std::uint64_t group) {
     const auto sequence = ++written[group];
-    auto level = *make_entry(1, sequence, codec::encode_agreement({codec::group_level::second, 7}));
+    auto level =
+        *make_entry(1, sequence, codec::encode_agreement({codec::group_level::level_1, 7}));
     level.type = raft::entry_type::level;
     raft::write w;
     w.sequence = raft::write_sequence{sequence};
@@ -289,14 +290,14 @@ TEST_CASE("a level is announced to the data directory before the log holds anyth
   r.append_level(writer, 1);
   r.t.run();
   using codec::group_level;
-  CHECK(raised == std::vector<std::pair<group_level, int>>{{group_level::first, 0},
-                                                           {group_level::second, 1}});
+  CHECK(raised == std::vector<std::pair<group_level, int>>{{group_level::level_0, 0},
+                                                           {group_level::level_1, 1}});
   CHECK(r.disk.syncs == 2);
 }
 
 TEST_CASE("a bundle raises the data directory's level, also without a level entry") {
   writer_rig r;
-  auto raised = codec::group_level::first;
+  auto raised = codec::group_level::level_0;
   r.options.raise_level = [&](codec::group_level level) {
     raised = level;
     return persistence::status{};

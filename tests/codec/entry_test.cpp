@@ -89,7 +89,11 @@ TEST_CASE("a bundle has the documented bytes and checksum") {
   const auto e = samples::bundle_entry(7, 14);
   CHECK(samples::to_hex(codec::encode_entry(*e)) ==
         "9702070e02cf" + samples::to_hex(big_endian(documented_checksum(*e))) +
-            "c409" "000161" "0000" "00026263" "03");
+            "c409"
+            "000161"
+            "0000"
+            "00026263"
+            "03");
 }
 
 TEST_CASE("a leap has the documented bytes and checksum, and no data") {
@@ -123,7 +127,9 @@ TEST_CASE("a bundle whose count or type does not fit its data is rejected") {
 
 TEST_CASE("in an append, the entry after a bundle follows its last index") {
   const auto decodes_with = [](std::uint64_t index) {
-    const raft::append_request r{raft::log_index{10}, raft::term{7}, {},
+    const raft::append_request r{raft::log_index{10},
+                                 raft::term{7},
+                                 {},
                                  {samples::bundle_entry(7, 11), samples::make_entry(7, index, "")}};
     const raft::bytes body(samples::encoded(samples::from_one_to_two(r)));
     return codec::decode_messages(body).has_value();
@@ -178,13 +184,13 @@ TEST_CASE("only configuration entries carry a configuration, and they must") {
 TEST_CASE("the entry of a level has the bytes that it has always had") {
   // On disk and on the wire: do not change.
   raft::entry e =
-      *samples::make_entry(7, 12, codec::encode_agreement({codec::group_level::second, 7}));
+      *samples::make_entry(7, 12, codec::encode_agreement({codec::group_level::level_1, 7}));
   e.type = raft::entry_type::level;
   CHECK(samples::to_hex(e.data.view()) == "920107");
   CHECK((*codec::decode_entry(raft::bytes(codec::encode_entry(e))))->type ==
         raft::entry_type::level);
   CHECK(*codec::decode_agreement("\x92\x01\x07") ==
-        codec::agreement{codec::group_level::second, 7});
+        codec::agreement{codec::group_level::level_1, 7});
   CHECK(codec::decode_agreement("\x92\x09\x07").error().what == "agreement.level: 9, at most 8");
 }
 

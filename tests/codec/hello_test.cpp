@@ -16,13 +16,13 @@ namespace {
 /// What the first release says.
 codec::hello of_protocol_2(codec::hello h) {
   h.protocol = 2;
-  h.level = codec::group_level::first;
+  h.level = codec::group_level::level_0;
   h.lineage = {};
   return h;
 }
 codec::hello_reply of_protocol_2(codec::hello_reply r) {
   r.protocol = 2;
-  r.level = codec::group_level::first;
+  r.level = codec::group_level::level_0;
   r.lineage = {};
   return r;
 }
@@ -35,7 +35,7 @@ codec::hello node_hello() {
   h.incarnation = 3;
   h.address = "127.0.0.1:7101";
   h.birth = 5;
-  h.level = codec::group_level::second;
+  h.level = codec::group_level::level_1;
   h.lineage = {raft::group_id{9}, 77};
   return h;
 }
@@ -46,7 +46,7 @@ codec::hello_reply accepted_reply() {
   r.node = raft::node_id{2};
   r.incarnation = 9;
   r.birth = 6;
-  r.level = codec::group_level::second;
+  r.level = codec::group_level::level_1;
   r.lineage = {raft::group_id{9}, 77};
   return r;
 }

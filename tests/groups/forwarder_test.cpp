@@ -344,7 +344,7 @@ TEST_CASE("transfers and changes that a member cannot take yet come back to it u
 }
 
 TEST_CASE("a trace is passed on from level 1, and left out for a leader that does not know it") {
-  const auto level = GENERATE(codec::group_level::first, codec::group_level::second);
+  const auto level = GENERATE(codec::group_level::level_0, codec::group_level::level_1);
   forwarder_rig r;
   r.entry->agreed(level);
   const auto trace = std::make_shared<groups::write_trace>(
@@ -356,7 +356,7 @@ TEST_CASE("a trace is passed on from level 1, and left out for a leader that doe
   r.t.run();
   const auto traced = codec::encode_traced_group({trace->context(), "g"});
   CHECK(r.link->requests.at(0).request.group ==
-        (level == codec::group_level::first ? "g" : traced));
+        (level == codec::group_level::level_0 ? "g" : traced));
   r.answer_link(0, error_code::unknown_group);
   CHECK(r.link->requests.at(1).request.group == "g");
   CHECK(r.link->requests.at(1).request.data.view() == "a");

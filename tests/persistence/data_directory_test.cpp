@@ -129,17 +129,17 @@ TEST_CASE("directory: what it holds of a later level is told to programs that do
     const auto directory = data_directory::open(scratch.path(), wanted);
     REQUIRE(directory);
     birth = (*directory)->birth();
-    CHECK((*directory)->level() == codec::group_level::first);
+    CHECK((*directory)->level() == codec::group_level::level_0);
     CHECK(content_of(scratch.path() + "/identity").find("\nformat=2\n") != std::string::npos);
-    REQUIRE((*directory)->raise_level(codec::group_level::second).ok());
+    REQUIRE((*directory)->raise_level(codec::group_level::level_1).ok());
     // The first release reads no further than this line, and refuses the directory by it.
     CHECK(content_of(scratch.path() + "/identity").find("\nformat=3\n") != std::string::npos);
-    REQUIRE((*directory)->raise_level(codec::group_level::first).ok());
-    CHECK((*directory)->level() == codec::group_level::second);
+    REQUIRE((*directory)->raise_level(codec::group_level::level_0).ok());
+    CHECK((*directory)->level() == codec::group_level::level_1);
   }
   const auto again = data_directory::open(scratch.path(), wanted);
   REQUIRE(again);
-  CHECK((*again)->level() == codec::group_level::second);
+  CHECK((*again)->level() == codec::group_level::level_1);
   CHECK((*again)->birth() == birth);
   CHECK((*again)->incarnation() == 2);
 }

@@ -51,7 +51,7 @@ class RulesTest(unittest.TestCase):
             ("address", "tests/process/a.py", 'register(f"10.{a}.{b}.{c}", 80)\n'),
             ("address", "tests/http/a.cpp", 'auto ip = "10.0.0." + std::to_string(i);\n'),
             ("level", "node/a.cpp", "f(codec::group_level::level_4);\n"),
-            ("level", "node/a.cpp", "f(codec::group_level::second);\n"),
+            ("level", "node/a.cpp", "f(codec::group_level::level_1);\n"),
             ("level", "node/a.cpp", "f(feature_level::third);\n"),
             ("level", "node/a.cpp", "f(codec::group_level{3});\n"),
             ("level", "durable/a.cpp", "if (mode.has_level_5) f();\n"),

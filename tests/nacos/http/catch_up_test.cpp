@@ -190,7 +190,7 @@ TEST_CASE_METHOD(lagging_node, "a client that registers with PUT updates a new i
 }
 
 TEST_CASE_METHOD(lagging_node, "a gray release is rejected only for a confirmed feature level") {
-  server.cluster->shown.groups.front().level = codec::group_level::first;
+  server.cluster->shown.groups.front().level = codec::group_level::level_0;
   const std::string target = "/nacos/v1/cs/configs?dataId=a&group=g&content=1&tag=blue";
   CHECK(server.send("POST", target).status == 400);
   server.cluster->lose_leaders(true);
