@@ -88,10 +88,9 @@ struct installed {
   persistence::status status;
 };
 
-/// The log begins behind `index` now; `log_bytes` are left of it.
+/// The log begins behind `index` now.
 struct log_compacted {
   raft::log_index index;
-  std::uint64_t log_bytes = 0;
   std::uint64_t state_bytes = 0;  ///< an estimate
 };
 
@@ -306,8 +305,8 @@ struct apply_batch {
   std::vector<command> commands;
   /// Where the data and the applied index go; the processor commits it.
   std::shared_ptr<persistence::group_state> data;
-  raft::log_index last;  ///< the applied index once all commands are applied
-  raft::term last_term;  ///< of the entry at `last`
+  raft::log_index last;         ///< the applied index once all commands are applied
+  raft::term last_term;         ///< of the entry at `last`
   bool wants_next_due = false;  ///< this is the leader; see apply_done::next_due
 
   /// What to commit once the first `count` commands are applied.
@@ -350,10 +349,10 @@ struct leadership {
 using processor_actor = caf::typed_actor<caf::replies_to<apply_batch>::with<apply_done>,
                                          caf::reacts_to<query_job>, caf::reacts_to<leadership>>;
 
-using fsm_caller_actor = caf::typed_actor<caf::reacts_to<expect_applied>, caf::reacts_to<committed>,
-                                          caf::reacts_to<serve_queries>, caf::reacts_to<leadership>,
-                                          caf::reacts_to<woken>, caf::reacts_to<resume>,
-                                          caf::reacts_to<apply_now>>;
+using fsm_caller_actor =
+    caf::typed_actor<caf::reacts_to<expect_applied>, caf::reacts_to<committed>,
+                     caf::reacts_to<serve_queries>, caf::reacts_to<leadership>,
+                     caf::reacts_to<woken>, caf::reacts_to<resume>, caf::reacts_to<apply_now>>;
 
 /// Before a system begins in which these messages are sent.
 void register_messages(caf::actor_system_config& config);

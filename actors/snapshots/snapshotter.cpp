@@ -150,7 +150,7 @@ log_compacted compact(snapshotter_state& state, const compact_job& job) {
   } else if (!done.ok()) {
     o.fatal("compacting a log failed: " + persistence::with_remedy(done));
   }
-  return {index, o.log->bytes(job.group), o.states->estimated_bytes(job.group)};
+  return {index, o.states->estimated_bytes(job.group)};
 }
 
 snapshotter_actor::behavior_type make_snapshotter(snapshotter_pointer self,

@@ -238,9 +238,7 @@ group_actor::behavior_type make_group(self_pointer self, const services& node,
         replica->snapshots().installed(i.status);
         restart(self);  // on the new state, or after a failure on the old one
       },
-      [=](const actors::log_compacted& c) {
-        step(self, [&](member& m) { m.snapshots().compacted(c); });
-      },
+      [=](const actors::log_compacted& c) { step(self, [&](member& m) { m.compacted(c); }); },
       [=](const snapshot_request& r) {
         if (!serves_or_loads(self)) {
           return (*r.done)({error_code::no_leader, "the group is being loaded", {}});

@@ -31,7 +31,7 @@ void log_compaction::loaded(std::uint64_t log_bytes) {
   resize(log_bytes, log_bytes);  // the sizes of the stored entries are not known
 }
 
-void log_compaction::appended(const raft::entries& entries) {
+std::uint64_t log_compaction::appended(const raft::entries& entries) {
   std::uint64_t bytes = 0;
   std::uint64_t weight = 0;
   for (const auto& e : entries) {
@@ -42,6 +42,7 @@ void log_compaction::appended(const raft::entries& entries) {
   }
   unflushed_bytes_ += bytes;
   resize(log_bytes_ + bytes, weight_ + weight);
+  return bytes;
 }
 
 void log_compaction::resize(std::uint64_t log_bytes, std::uint64_t weight) {
@@ -170,15 +171,15 @@ bool log_compaction::start_sweep(clock::time_point now) {
          total_->next_sweep.compare_exchange_strong(due, now + std::chrono::seconds{1});
 }
 
-void log_compaction::finished(const actors::log_compacted& outcome) {
+void log_compaction::finished(const actors::log_compacted& outcome, std::uint64_t unwritten_bytes) {
   is_running_ = false;
   state_bytes_ = outcome.state_bytes;
   if (!outcome.index.is_none()) set_kept_for(std::nullopt);
   // The remaining entries are assumed to be of the same sizes as before.
   const auto weight_per_byte = static_cast<double>(std::max<std::uint64_t>(weight_, 1)) /
                                static_cast<double>(std::max<std::uint64_t>(log_bytes_, 1));
-  resize(outcome.log_bytes,
-         static_cast<std::uint64_t>(weight_per_byte * static_cast<double>(outcome.log_bytes)));
+  const auto bytes = replica_.node.log->bytes(replica_.spec.id) + unwritten_bytes;
+  resize(bytes, static_cast<std::uint64_t>(weight_per_byte * static_cast<double>(bytes)));
   for (const auto& r : std::exchange(served_, {})) (*r.done)({});
 }
 

@@ -33,7 +33,8 @@ class log_compaction {
 
   /// From now on the log counts towards the node's total.
   void loaded(std::uint64_t log_bytes);
-  void appended(const raft::entries& entries);
+  /// Returns their size on disk.
+  std::uint64_t appended(const raft::entries& entries);
   /// `follower` gets a snapshot at `index` or later, and will need the entries after it.
   void transfer_started(raft::node_id follower, raft::log_index index) {
     transfers_[follower] = index;
@@ -51,8 +52,9 @@ class log_compaction {
   [[nodiscard]] bool start_sweep(clock::time_point now);
   /// Whether the latest job only flushed the state.
   [[nodiscard]] bool was_flush() const { return was_flush_; }
-  /// Responds to the requests that this compaction served.
-  void finished(const actors::log_compacted& outcome);
+  /// Responds to the requests that this compaction served. The log has grown since the job measured
+  /// anything, so its size is read here: that in the store, plus `unwritten_bytes`.
+  void finished(const actors::log_compacted& outcome, std::uint64_t unwritten_bytes);
 
  private:
   /// What this replica remembers of a member that was missing entries.

@@ -642,11 +642,11 @@ void member::send_messages(std::vector<raft::message>&& messages) {
 /// sends them after its sync. So none can leave before its data is durable.
 void member::write(raft::write&& w, clock::time_point now) {
   changes_.appended(w.entries);
-  snapshots_.appended(w.entries);
+  const auto bytes = snapshots_.appended(w.entries);
   rescue_.appended(w.entries);
   actors::append_job job;
   job.group = replica_.spec.id;
-  job.mark = writes_.add(w.sequence, now);
+  job.mark = writes_.add(w.sequence, bytes, now);
   job.write = std::make_shared<const raft::write>(std::move(w));
   job.member = replica_.host.self;
   send(replica_.node.log_writer, std::move(job));

@@ -59,6 +59,7 @@ class member {
   void receive(actors::peer_messages& arrived, clock::time_point now);
   void stable(raft::write_sequence through) { writes_.stable(core(), through); }
   void fetched(actors::fetched& f) { core().fetched(f.request, std::move(f.found)); }
+  void compacted(const actors::log_compacted& c) { snapshots_.compacted(c, writes_.bytes()); }
   /// Needs a flush() only if has_output().
   void applied(const actors::applied& batch, clock::time_point now);
   /// Needs no flush().

@@ -2,6 +2,8 @@
 // they are durable, and measures their latency.
 #pragma once
 
+#include <algorithm>
+#include <cstdint>
 #include <deque>
 #include <memory>
 
@@ -18,9 +20,17 @@ class pending_writes {
 
   /// Returns the mark that the log writer must move once the write is durable.
   [[nodiscard]] const std::shared_ptr<actors::durable_mark>& add(raft::write_sequence sequence,
+                                                                 std::uint64_t bytes,
                                                                  time_point now) {
-    queued_.push_back({sequence, now});
+    queued_.push_back({sequence, bytes, now});
     return mark_;
+  }
+  /// Of the writes that are not durable yet.
+  [[nodiscard]] std::uint64_t bytes() const {
+    const auto durable = std::max(durable_, mark_->reached());
+    std::uint64_t sum = 0;
+    for (const auto& w : queued_) sum += w.sequence > durable ? w.bytes : 0;
+    return sum;
   }
 
   /// False if the core already knew.
@@ -50,6 +60,7 @@ class pending_writes {
  private:
   struct timed_write {
     raft::write_sequence sequence;
+    std::uint64_t bytes = 0;
     time_point at;
   };
 

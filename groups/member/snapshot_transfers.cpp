@@ -184,11 +184,11 @@ void snapshot_transfers::run(const std::optional<actors::compact_job>& job) cons
   if (job) actors::send(replica_.node.snapshotter, *job);
 }
 
-void snapshot_transfers::compacted(const actors::log_compacted& c) {
+void snapshot_transfers::compacted(const actors::log_compacted& c, std::uint64_t unwritten_bytes) {
   auto& core = *replica_.core;
   const auto before = core.first();
   core.compacted(c.index);
-  compaction_.finished(c);
+  compaction_.finished(c, unwritten_bytes);
   run(compaction_.start_if_requested());
   // The log may have grown long again meanwhile, and the group may be idle from now on.
   if (core.first() > before || compaction_.was_flush()) compact_if_long();

@@ -52,11 +52,11 @@ class snapshot_transfers {
   // ---- compacting -------------------------------------------------------------------------------
 
   void loaded(std::uint64_t log_bytes) { compaction_.loaded(log_bytes); }
-  void appended(const raft::entries& entries) { compaction_.appended(entries); }
+  std::uint64_t appended(const raft::entries& entries) { return compaction_.appended(entries); }
   void applied(clock::time_point now);
   void compact_if_long();
   void compact(const snapshot_request& r);
-  void compacted(const actors::log_compacted& c);
+  void compacted(const actors::log_compacted& c, std::uint64_t unwritten_bytes);
 
  private:
   void start_export();

@@ -3,6 +3,7 @@
 #include "groups/member/group_actor.hpp"
 
 #include "group_fixture.hpp"
+#include "tests/actors/memory_disk.hpp"
 
 namespace group_actor_test {
 
@@ -380,10 +381,13 @@ TEST_CASE("when a role dies the member dies with it, and whoever waited has an u
 
 TEST_CASE(
     "a log that grew long while it was being cut is cut again, though nothing more is written") {
+  memory_disk disk;
   scripted_group g;
+  g.node.log = disk.open_log("/log");
   auto facts = std::make_shared<groups::node_facts>(*g.node.facts);
   facts->log_entries_max = 8;
   facts->log_entries_kept = 2;
+  facts->log_bytes_max = 100'000;
   g.node.facts = std::move(facts);
   std::vector<raft::log_index> cuts;
   g.node.snapshotter = g.t.keep(g.t.system->spawn(
@@ -394,9 +398,11 @@ TEST_CASE(
       }));
   g.start();
   const auto term = g.lead();
-  const auto write = [&](int count, std::uint64_t last) {
-    for (int i = 0; i < count; ++i) g.propose("x");
+  const auto propose = [&](int count, std::size_t bytes) {
+    for (int i = 0; i < count; ++i) g.propose(std::string(bytes, 'x'));
     g.t.run();
+  };
+  const auto commit = [&](std::uint64_t last) {
     g.sync();
     raft::append_response ok;
     ok.accepted = true;
@@ -404,14 +410,28 @@ TEST_CASE(
     g.from(3, term, ok);
     g.acknowledge(term, last);
   };
-  write(12, 13);  // after the leader's first entry
+  const auto finish_cut = [&] {
+    REQUIRE(cuts.size() == 1);
+    actors::send(*g.member, actors::log_compacted{cuts[0]});
+    g.t.run();
+  };
+  propose(12, 1);
+  commit(13);  // after the leader's first entry
   REQUIRE(cuts.size() == 1);
-  write(12, 25);
-  REQUIRE(cuts.size() == 1);
-  actors::send(*g.member, actors::log_compacted{cuts[0], 0});
-  g.t.run();
-  REQUIRE(cuts.size() == 2);
-  CHECK(cuts[1] == raft::log_index{23});
+
+  SECTION("in entries") {
+    propose(12, 1);
+    commit(25);
+    finish_cut();
+    REQUIRE(cuts.size() == 2);
+    CHECK(cuts[1] == raft::log_index{23});
+  }
+  SECTION("in bytes that the log writer still had when the cut ended") {
+    propose(2, 60'000);
+    finish_cut();
+    commit(15);
+    CHECK(cuts.size() == 2);
+  }
 }
 
 TEST_CASE("a member that never hears of its removal's commit knows it from most of the others") {
