@@ -13,8 +13,9 @@ export interface Origin {
   readonly c: ItemContext;
   readonly type: string;
   readonly app?: Pick<Awaited, "base" | "endpoints">;
-  /** Set while the function of a step runs. */
+  /** These two are set while the earlier engine runs the function of a step. */
   readonly step?: string;
+  readonly attempt?: { given(): UndoAttempt<unknown> };
   /** A workflow may await a failed branch only days later. */
   readonly isReplay?: boolean;
 }

@@ -53,15 +53,12 @@ function recordedName(name: string): string {
   return `${new TextDecoder().decode(prefix, { stream: true })}~${hash(name)}`;
 }
 
-/** What `w.step` and `w.run` have in common. `write` is for a result without a schema. */
-export function planEffect(
-  name: string, action: unknown, given: EffectOptions, place: Place, write: Effect["encode"],
-): Plan & { effect: Effect } {
+/** For both engines. */
+export function checkEffect(action: unknown, options: EffectOptions): void {
   if (typeof action !== "function") throw new TypeError("a step needs a function, not its result");
-  checkOptions(given, OPTIONS, "a step's options");
-  const options = { ...given };
+  checkOptions(options, OPTIONS, "a step's options");
   for (const option of DELAY_OPTIONS) milliseconds(options[option] ?? 0, option);
-  const { timeoutMs = 1, atMostOnce = false, rejects = [], limit, result } = options;
+  const { timeoutMs = 1, atMostOnce = false, rejects = [] } = options;
   if (!(milliseconds(timeoutMs, "timeoutMs") >= 1 && timeoutMs <= 24 * HOUR_MS)) {
     throw new RangeError(`timeoutMs must be from 1 ms to 24 hours, not ${timeoutMs}`);
   }
@@ -69,6 +66,15 @@ export function planEffect(
   if (!Array.isArray(rejects) || rejects.some((type: { prototype?: object }) => !type?.prototype)) {
     throw new TypeError("rejects must be an array of classes");
   }
+}
+
+/** What `w.step` and `w.run` have in common. `write` is for a result without a schema. */
+export function planEffect(
+  name: string, action: unknown, given: EffectOptions, place: Place, write: Effect["encode"],
+): Plan & { effect: Effect } {
+  checkEffect(action, given);
+  const options = { ...given };
+  const { limit, result } = options;
   const codec = result && resultCodec(result);
   const encode = codec ? (value: unknown) => codec.encode(value) : write;
   return {

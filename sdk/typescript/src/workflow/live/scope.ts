@@ -17,8 +17,8 @@ export function currentScope(): RunScope | undefined {
  * const charge = (cents: number) => cards.charge(cents, { idempotencyKey: attempt().key });
  */
 export function attempt<T = unknown>(): UndoAttempt<T> {
-  const current = currentScope()?.attempt?.given();
-  if (!current) throw new Error("attempt() works only in the function of a live run's step");
+  const current = origin.getStore()?.attempt?.given();
+  if (!current) throw new Error("attempt() works only in the function of a step");
   return current as UndoAttempt<T>;
 }
 

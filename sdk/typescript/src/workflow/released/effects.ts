@@ -7,6 +7,8 @@ import { describe } from "../../worker/location.js";
 import { origin } from "../../worker/rejections.js";
 import type { Handler } from "../../worker/turn.js";
 import { HOUR_MS, LATE_MS, outcomeWith, type EffectRequest, type WorkflowCode } from "../code.js";
+import type { UndoAttempt } from "../context.js";
+import { findListed } from "../live/rejection.js";
 import type { History, Journal, Outcome } from "./journal.js";
 import { Replay, unavailable, type Effect } from "./replay.js";
 
@@ -16,6 +18,17 @@ export function historyOf({ id, input, beganMs, cancellation, steps }: Journal):
   while (ended.at(-1) === null) ended.pop();
   const history: History = { id, input, beganMs, cancellation, steps: ended, signals: [] };
   return JSON.stringify(history);
+}
+
+function attemptOf(c: ItemContext): UndoAttempt<unknown> {
+  return {
+    key: c.key,
+    number: c.attempt,
+    get signal() { return c.signal; },
+    publish: unavailable("publish"),
+    undoneKey: "",
+    result: undefined,
+  };
 }
 
 async function attempt(c: ItemContext, effect: Effect, label: string): Promise<Outcome> {
@@ -28,14 +41,12 @@ async function attempt(c: ItemContext, effect: Effect, label: string): Promise<O
   }
   let value: unknown;
   try {
-    value = await action({
-      key: c.key,
-      number: c.attempt,
-      get signal() { return c.signal; },
-      publish: unavailable("publish"),
-    });
+    value = await action(attemptOf(c));
   } catch (error) {
-    if (error instanceof Reject) return { state: "failed", text: shorten(error.message) };
+    const isListed = !(error instanceof Retry) && findListed(error, options.rejects) !== undefined;
+    if (error instanceof Reject || isListed) {
+      return { state: "failed", text: shorten(String((error as Error).message ?? "")) };
+    }
     if (c.signal.aborted) throw error;
     const text = shorten(`attempt ${c.attempt} failed: ${describe(error)}`);
     if (c.attempt > retries || ageMs >= retryPeriodMs) return { state: "uncertain", text };
@@ -53,7 +64,8 @@ export function effectHandlersOf(code: WorkflowCode): Map<string, Handler> {
     const found = (effect: Effect): void => {
       if (effect.name !== request.name) return;
       const label = `step ${effect.name} of ${code.type.name} ${JSON.stringify(request.run)}`;
-      outcome = origin.run({ c, type: code.type.name, step: label }, attempt, c, effect, label);
+      const from = { c, type: code.type.name, step: label, attempt: { given: () => attemptOf(c) } };
+      outcome = origin.run(from, attempt, c, effect, label);
       outcome.catch(() => undefined);  // It may fail before it is awaited below.
     };
     const ending = await new Replay(code, JSON.parse(request.history) as History, {

@@ -10,7 +10,7 @@ import { checkOptions, type Actor } from "../../actor.js";
 import { Cancelled, Reject, StepFailed, StepUncertain } from "../../errors.js";
 import type { Codec } from "../../values/codec.js";
 import { isPlainObject, parseJson } from "../../values/json.js";
-import { readUntyped, writeUntyped } from "../../values/tagged.js";
+import { readUntyped, writeExactly, writeUntyped } from "../../values/tagged.js";
 import { checkKey, checkReceiver, milliseconds } from "../../worker/context.js";
 import { describe } from "../../worker/location.js";
 import type { Workflow } from "../../workflow.js";
@@ -18,7 +18,8 @@ import {
   DEADLINE, DELAY_OPTIONS, divergence, DUE_MS_MAX, needsLiveRuns, never, randomOf, resultCodec,
   type WorkflowCode,
 } from "../code.js";
-import type { Attempt, RetryOptions, Step } from "../context.js";
+import type { Attempt, Step, StepOptions } from "../context.js";
+import { checkEffect, type EffectOptions } from "../live/plans.js";
 import {
   describeRequest, STEPS_MAX, targetOf,
   type Arrival, type History, type StepRecord, type StepRequest,
@@ -27,7 +28,7 @@ import {
 export interface Effect {
   name: string;
   action: (attempt: Attempt) => unknown;
-  options: RetryOptions;
+  options: StepOptions;
   encode: (result: unknown) => string;
 }
 
@@ -119,11 +120,16 @@ class ReplayedStep implements Step<unknown> {
     this.replay.reject("undoOptions");
   }
 
+  cancel(): never {
+    this.replay.reject("cancel");
+  }
+
   async within(ms: number): Promise<unknown> {
     const deadline = this.replay.sleep(ms, DEADLINE);
     const winner = await this.replay.wait([this, deadline], true)
       .finally(() => this.replay.abandon(deadline));
-    return winner === 0 ? this : undefined;
+    if (winner > 0) return undefined;
+    return this.record.kind === "effect" ? this.then((value) => value ?? null) : this;
   }
 
   #result(): unknown {
@@ -349,14 +355,15 @@ export class Replay {
   }
 
   #effect(
-    name: string, action: Effect["action"], options: RetryOptions & { result?: z.ZodType } = {},
+    name: string, action: Effect["action"], options: StepOptions & { result?: z.ZodType } = {},
+    write = writeUntyped,
   ): ReplayedStep {
     checkKey(name, "a step's name");
     if (typeof action !== "function") throw new TypeError("w.run needs a function, not its result");
     for (const option of ["timeoutMs", "atMostOnce", "limit"]) {
       if (option in options) this.reject(option);
     }
-    checkOptions(options, ["result", "retries", ...DELAY_OPTIONS], "w.run");
+    checkOptions(options, ["result", "retries", "rejects", ...DELAY_OPTIONS], "w.run");
     for (const option of DELAY_OPTIONS) milliseconds(options[option] ?? 0, option);
     const codec = options.result && resultCodec(options.result);
     const step = this.#start({ kind: "effect", name },
@@ -364,7 +371,7 @@ export class Replay {
     const { find } = this.#options;
     if (find?.number === step.number && !this.#ending) {
       this.#ending = { kind: "waiting", text: "" };
-      const encode = (result: unknown): string => codec?.encode(result) ?? writeUntyped(result);
+      const encode = (result: unknown): string => codec?.encode(result) ?? write(result);
       this.#isInEffect = true;
       find.found({ name, action, options, encode });
       this.#isInEffect = false;
@@ -378,6 +385,12 @@ export class Replay {
     const { type } = this.#code;
     const now = (): Date => new Date(this.#nowMs);
     const reject = (feature: string): never => this.reject(feature);
+    const options = (given: EffectOptions) => ({
+      step: (name: string, action: (...args: unknown[]) => unknown, ...args: unknown[]) => {
+        checkEffect(action, given);
+        return this.#effect(name, () => action(...args), given, writeExactly);
+      },
+    });
     return {
       key,
       version,
@@ -393,13 +406,15 @@ export class Replay {
           return reject("w.isReplaying");
         },
       },
-      ...Object.fromEntries(["shielded", "step", "options", "setProgress", "workflow"]
+      ...Object.fromEntries(["shielded", "setProgress", "workflow"]
         .map((name) => [name, () => reject(`w.${name}`)])),
       random: () => randomOf(this.#history.id, this.#randoms++),
       log: (text: string) => {
         if (this.#lastOrder > loggedUpTo && !this.#ending) log?.(text);
       },
       run: this.#effect.bind(this),
+      options,
+      step: options({}).step,
       call: (to: Actor, key: string, name: string, params: unknown) =>
         this.#message("call", to, key, name, params),
       send: (to: Actor, key: string, name: string, params: unknown) =>
