@@ -44,9 +44,7 @@ install_npm_packages() { cd "$1" && npm ci --ignore-scripts --no-audit --no-fund
 # install_python_packages PIP_ARGUMENT…: together with the SDK.
 install_python_packages() {
   [ -x "$SDK_BIN/pip" ] || python3 -m venv "${SDK_BIN%/bin}" || return
-  # An older environment has the SDK's files under its former name.
-  "$SDK_BIN/pip" uninstall --quiet --yes troupe &&
-    "$SDK_BIN/pip" install --quiet --no-compile "$@" ./sdk/python
+  "$SDK_BIN/pip" install --quiet --no-compile "$@" ./sdk/python
 }
 
 python_install() {
