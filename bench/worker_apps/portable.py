@@ -2,7 +2,6 @@
 Each workflow returns `value + steps`."""
 
 import os
-from typing import Any
 
 import pydantic
 import troupe
@@ -38,12 +37,6 @@ if os.environ.get("BENCH_TABLES") == "1":
             return self.total
 
 
-def step(w: Any, *arguments: object, **options: object) -> Any:
-    if not hasattr(w, "step"):
-        return w.run(*arguments, **options)
-    return (w.options(**options) if options else w).step(*arguments)
-
-
 async def add_one(value: int) -> int:
     return value + 1
 
@@ -51,14 +44,14 @@ async def add_one(value: int) -> int:
 @app.workflow
 async def chain(w: troupe.Workflow, value: int, steps: int) -> int:
     for _ in range(steps):
-        value = await step(w, "add_one", add_one, value)
+        value = await w.step("add_one", add_one, value)
     return value
 
 
 @app.workflow
 async def limited(w: troupe.Workflow, value: int, steps: int) -> int:
     for _ in range(steps):
-        value = await step(w, "add_one", add_one, value, limit=troupe.Limit("model", 1_000))
+        value = await w.options(limit=troupe.Limit("model", 1_000)).step("add_one", add_one, value)
     return value
 
 
@@ -79,7 +72,7 @@ async def models(w: troupe.Workflow, value: int, steps: int) -> int:
     for _ in range(MODELS):
         history.append(reply(history))
     for _ in range(steps):
-        history.append(await step(w, "reply", reply, history))
+        history.append(await w.step("reply", reply, history))
     return value + history[-1].number - MODELS
 
 

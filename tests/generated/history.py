@@ -119,9 +119,9 @@ class History:
             steps[each.run, each.step].append(each)
         return steps
 
-    def counts_all_attempts(self, step: str) -> bool:
-        """The `retries` of `w.step` do. Those of `w.run` and C++ apply only after an exception."""
-        return self.language != "cpp" and not self.statements[step].get("earlier")
+    def counts_all_attempts(self) -> bool:
+        """The `retries` of `w.step` do. Those of C++ apply only after an exception."""
+        return self.language != "cpp"
 
     def final_steps(self, run: str) -> list[Attempt]:
         """The attempts of its undo and cleanup steps."""

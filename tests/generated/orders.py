@@ -44,7 +44,7 @@ class Generator:
 
     def undo(self, entry: str) -> dict:
         return {"entry": entry, "replies": [self.pick(["error", "lost"])] * self.often(0.3),
-                "options": {}, "cleanup": False, "earlier": False}
+                "options": {}, "cleanup": False}
 
     def sleep(self) -> dict:
         return self.new("sleep", ms=self.pick([2000, programs.HOUR_MS, programs.LONG_WAIT_MS]))

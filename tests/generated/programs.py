@@ -33,7 +33,7 @@ LATE_ENDINGS = ["long wait", "long rate", "child undo", "unstorable", "leftovers
 REAL_COMMANDS = ["restore", "reshard", "erase", "rescue", "pause node", "pin"]
 FEATURES = [*STEPS, *BLOCKS, *ENDINGS, *OPTIONS, *COMMANDS, *REAL_COMMANDS, "undo", "undo call",
             "limit", "limit key", "rethrow", "branches", "deadline", "no wait", "close race",
-            "expiry", "earlier form", "rejects", "cleanup", "give up", "named race", "progress",
+            "expiry", "rejects", "cleanup", "give up", "named race", "progress",
             "undo uncertain", "start and signal", "retry exceptions", "remove type", "rename",
             "rate", "served types", *LATE_ENDINGS, "nested child", "shielded restart"]
 # Most rules need one of these, so more programs have them.
@@ -144,7 +144,7 @@ class Generator:
         made = self.step(depth)
         if made["do"] == "child" and depth and self.uses("nested child", 0.4):
             return self.new("try") | {"body": [made], "catch": [], "rethrow": False}
-        if made["do"] == "effect" and "earlier" not in made and self.uses("give up", 0.4):
+        if made["do"] == "effect" and self.uses("give up", 0.4):
             made |= self.giving_up()
         elif made["do"] in ("effect", "call", "child") and self.uses("no wait", 0.35):
             made["no_wait"] = True
@@ -184,9 +184,7 @@ class Generator:
         match made["do"]:
             case "effect":
                 made |= self.effect() | {"limited": self.uses("limit", 0.8)}
-                if self.uses("earlier form", 0.4):
-                    made["earlier"] = True
-                elif self.uses("rejects"):
+                if self.uses("rejects"):
                     made["rejects"] = True
                 if self.uses("unstorable", 0.25):
                     made["unstorable"] = True
@@ -210,19 +208,16 @@ class Generator:
                 made["run"] = self.other_run
         is_undone = made["do"] == "child" and self.uses("child undo", 0.7)
         if is_undone or made["do"] in ("effect", "call") and self.uses("undo", 0.7):
-            is_of_step = made["do"] == "effect" and "earlier" not in made
-            made["undo"] = self.undo(is_of_step)
-            if is_of_step and "undo uncertain" not in self.features:
+            made["undo"] = self.undo()
+            if made["do"] == "effect" and "undo uncertain" not in self.features:
                 made["options"] = {}
         return made
 
-    def undo(self, is_of_step: bool) -> dict:
-        """An undo function has the rules of `w.run`, unless `w.step` has started its step."""
+    def undo(self) -> dict:
         is_cleanup = self.uses("cleanup")
-        is_earlier = not (is_of_step or is_cleanup)
-        if self.uses("undo call") or is_earlier and "earlier form" not in self.features:
+        if self.uses("undo call"):
             return {"handler": self.pick(["ok", "ok", "reject"]), "cleanup": is_cleanup}
-        return self.effect() | {"cleanup": is_cleanup, "earlier": is_earlier}
+        return self.effect() | {"cleanup": is_cleanup}
 
     def effect(self) -> dict:
         """The mock service gives these replies to the attempts in turn, and then "ok"."""

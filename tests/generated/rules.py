@@ -221,7 +221,7 @@ def steps_get_their_retries(h: History) -> Violations:
         is_old = age + LATENCY_MS >= options.get("retry_period", RETRY_PERIOD_MS)
         # An exception is final if `retries` attempts came before it, however they ended.
         has_thrown = thrown and attempts[-1].reply in ("error", "lost")
-        is_final = (has_thrown or h.counts_all_attempts(note.step)) and (
+        is_final = (has_thrown or h.counts_all_attempts()) and (
             len(attempts) > options.get("retries", 0 if once else math.inf))
         if not (is_final or late >= (1 if once else TIMEOUTS_MAX) or (thrown or late) and is_old):
             yield Violation("a step is given up early", note.run, note.step)
@@ -231,7 +231,7 @@ def retries_end(h: History) -> Violations:
     for (run, step), attempts in h.by_step().items():
         rounds = 1 + len(h.sent("resume", "retry", run=run))
         allowed = rounds * (1 + h.options(step).get("retries", math.inf))
-        if h.counts_all_attempts(step) and len(attempts) > allowed:
+        if h.counts_all_attempts() and len(attempts) > allowed:
             yield Violation("a step has too many attempts", run, step)
 
 

@@ -17,7 +17,7 @@ PROGRAM = {"cancellation": "stop", "lifetimes_ms": [5000, 10**9], "limit": 1, "f
     {"id": "mail", "do": "effect", "limited": True, "options": {"retry_period": 5000}},
     {"id": "pay", **ONCE},
     {"id": "post", "do": "effect", "options": {"retry_period": 5000}},
-    {"id": "ping", "do": "effect", "options": {"retries": 1, "timeout": 1000}, "earlier": True},
+    {"id": "ping", "do": "effect", "options": {"retries": 1, "timeout": 1000}},
     {"id": "poll", "do": "effect", "options": {"retries": 1}},
     {"id": "lock", "do": "effect", "undo": {"cleanup": True}},
     {"id": "bid", "do": "effect", "give_up": "leave", "undo": {}},
@@ -278,7 +278,8 @@ class Rules(unittest.TestCase):
         with self.breaks("a step is given up early"):
             self.h.attempts.remove(first)
 
-    def test_a_timeout_uses_up_a_retry_but_is_not_final(self):
+    def test_in_cpp_a_timeout_uses_up_a_retry_but_is_not_final(self):
+        self.h.language = "cpp"
         late, thrown = self.attempt("ping", "slow"), self.attempt("ping", "error")
         late.ended += 1000
         self.note("ping", "uncertain")

@@ -20,7 +20,7 @@ BUILD = HERE.parents[1] / "build"
 CPP_STAGE = BUILD / "release/tests/generated/troupe_cpp_stage"
 SIMULATED = set(programs.FEATURES) - set(programs.REAL_COMMANDS)
 WORKERS = SIMULATED - {"cancel effect"}  # Only a C++ app lists its effects.
-PLAIN = WORKERS - programs.TIMING - {"earlier form", "served types"}
+PLAIN = WORKERS - programs.TIMING - {"served types"}
 # The command of each stage, and the features that it can run.
 STAGES = {
     "python": ([sys.executable, HERE / "python/stage.py"], WORKERS),
@@ -34,12 +34,12 @@ STAGES = {
     "processes": ([sys.executable, HERE / "python/processes.py"],
                   {*programs.REAL_COMMANDS, "upgrade", "go back", "call", "send", "undo",
                    "undo call", "limit", "try", "parallel", "branches", "fail", "restart",
-                   "cleanup", "earlier form", "give up", "progress", "query", "child", "await run",
+                   "cleanup", "give up", "progress", "query", "child", "await run",
                    "cancel run", "start and signal", "retry exceptions", "remove type", "rename"}),
 }
 # The same stages, with effects as the tool calls of agents.
 STAGES |= {f"agent-{name}": (["env", "GENERATED_AGENTS=1", *STAGES[name][0]],
-                             STAGES[name][1] - {"earlier form", "unstorable"})
+                             STAGES[name][1] - {"unstorable"})
            for name in ("python", "processes")}
 # The documented differences between the languages. A comparison leaves these features out.
 DIFFERENCES = {

@@ -27,7 +27,7 @@ async def third(value: float) -> float:
 
 @app.workflow
 async def measure(w: troupe.Workflow, meter: str, number: int, value: float) -> float:
-    part = await w.run("third", third, value)
+    part = await w.step("third", third, value)
     await w.sleep(timedelta(milliseconds=5))
     return await w.call(Meter, meter, Meter.add, number, part)
 

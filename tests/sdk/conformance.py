@@ -41,8 +41,6 @@ def setUpModule():
         Cluster(3) if command else ShardedCluster(1, server="sample_app", env={"CONFORMANCE": 1}))
     unittest.addModuleCleanup(kill_workers)
     cluster.start()
-    wait_until(lambda: all(group["level"] >= 5 for group in
-                           cluster.nodes[0].get_json("/admin/v1/groups")["groups"]), "level 5")
 
 
 def start_worker(version=1):

@@ -76,8 +76,6 @@ class LiveRunCommandsTest(unittest.TestCase):
         cluster = self.enterContext(ShardedCluster(1, server="trouped"))
         Cluster.start(cluster)  # it has no app yet
         node = cluster.nodes[0]
-        wait_until(lambda: all(group["level"] >= 5 for group in
-                               node.get_json("/admin/v1/groups")["groups"]), "level 5")
         worker = self.start_worker(cluster, "broken")
 
         def end_of(key):

@@ -83,8 +83,6 @@ class ReshardingTest(unittest.TestCase):
         cluster = self.enterContext(Cluster(3))
         cluster.start()
         node = cluster.nodes[0]
-        wait_until(lambda: all(group["level"] >= 6 for group in
-                               node.get_json("/admin/v1/groups")["groups"]), "level 6")
         variables = {key: text for key, text in os.environ.items() if not key.startswith("TROUPE_")}
         variables["TROUPE_ENDPOINTS"] = cluster.endpoints()
         self.start(sys.executable, "-c", WORKER, env=variables)

@@ -154,12 +154,16 @@ def double(number: int) -> int:
 
 @app.workflow(name="Sum")
 async def total(w: troupe.Workflow, count: int) -> int:
-    return sum([await w.run("double", double, i) for i in range(1, count + 1)])
+    return sum([await w.step("double", double, i) for i in range(1, count + 1)])
+
+
+async def pause(ms: int) -> int:
+    return await asyncio.sleep(ms / 1000, 1)
 
 
 @app.workflow(name="Fan")
 async def fan(w: troupe.Workflow, count: int, ms: int) -> int:
-    steps = [w.run("wait", lambda: asyncio.sleep(ms / 1000, 1)) for _ in range(count)]
+    steps = [w.step("wait", pause, ms) for _ in range(count)]
     return sum([await step for step in steps])
 
 
@@ -175,7 +179,7 @@ async def approval(w: troupe.Workflow, timeout_ms: int) -> str:
     except troupe.StepTimeout:
         return "timed out"
     except troupe.Cancelled:
-        await w.run("undo", lambda: None)
+        await w.step("undo", int)
         raise
 
 
@@ -191,8 +195,11 @@ def read(path: str) -> str:
     return text
 
 
+QUICKLY: dict[str, Any] = {"retry_delay_min": 20 * MS, "retry_delay_max": 20 * MS}
+
+
 def start_read(w: troupe.Workflow, path: str) -> troupe.Step[str]:
-    return w.run("read", read, path, retries=2, retry_delay_min=20 * MS, retry_delay_max=20 * MS)
+    return w.options(retries=2, **QUICKLY).step("read", read, path)
 
 
 @app.workflow(name="Effect")
@@ -270,15 +277,12 @@ def work(path: str, name: str) -> str:
     return name
 
 
-QUICKLY: dict[str, Any] = {"retry_delay_min": 20 * MS, "retry_delay_max": 20 * MS}
-
-
 def start_work(w: troupe.Workflow, path: str, name: str, **options: Any) -> troupe.Step[str]:
-    return w.run(name, work, path, name, **QUICKLY, **options)
+    return w.options(**QUICKLY, **options).step(name, work, path, name)
 
 
 def start_undoable(w: troupe.Workflow, path: str, name: str) -> troupe.Step[str]:
-    return start_work(w, path, name).undo(work, path, f"undo_{name}", **QUICKLY)
+    return start_work(w, path, name).undo_options(**QUICKLY).undo(work, path, f"undo_{name}")
 
 
 @app.workflow(name="Saga", signals=[Approve], cancellation="stop")
@@ -348,11 +352,15 @@ async def buggy(w: troupe.Workflow, path: str) -> str:
     return "done"
 
 
+def tool(history: list[str]) -> str:
+    return "x" * 50_000
+
+
 @app.workflow(name="Agent", signals=[Approve], cancellation="stop")
 async def agent(w: troupe.Workflow, path: str) -> str:
     results: list[str] = []
     for _ in range(40):
-        results.append(await w.run("tool", lambda _: "x" * 50_000, results))
+        results.append(await w.step("tool", tool, results))
     return str(len(results))
 
 

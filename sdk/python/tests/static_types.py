@@ -20,20 +20,19 @@ def calls(client: troupe.Client, c: troupe.Context) -> None:
 
 
 async def steps(w: troupe.Workflow) -> None:
-    assert_type(await w.run("double", double, 1), int)
     assert_type(await w.call(Counter, "a", Counter.take, 1), int)
     assert_type(await w.child(total, "a", 1), int)
-    assert_type(await w.run("double", double, 1, at_most_once=True).undo(double, -1), int)
+    assert_type(await w.child(total, "a", 1).undo(halve, 2, exact=True), int)
     assert_type(await w.child(total, "a", 1).undo(Counter, "a", Counter.take, by=1), int)
-    w.run("double", double, 1, retry=1)  # type: ignore[call-overload]
-    w.run("double", double, "1")  # type: ignore[arg-type]
+    w.child(total, "a", 1).undo(double, 1, retries=1)  # type: ignore[call-arg]
+    _ = w.run  # type: ignore[attr-defined]
 
 
 async def halve(number: int, *, exact: bool = False) -> float:
     return number / 2
 
 
-async def ordinary_steps(w: troupe.Workflow) -> None:
+async def effects(w: troupe.Workflow) -> None:
     assert_type(await w.step("double", double, 1).undo(halve, 2, exact=True), int)
     assert_type(await w.options(retries=1).step("halve", halve, 1).cleanup(double, 1), float)
     assert_type((await w.race(a=w.step("a", double, 1), b=w.child(total, "a", 1))).value, int)

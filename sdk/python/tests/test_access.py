@@ -59,6 +59,15 @@ def test_credentials_are_read_as_the_table_says(row, monkeypatch, tmp_path):
     assert seen == ([row["token"]] if "token" in row else row.get("passwords", []))
 
 
+@pytest.mark.parametrize("option", ["token_file", "password_file", "tls_authority"])
+@pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "cp1252"])
+def test_a_file_in_another_encoding_is_named_with_the_fix(option, encoding, tmp_path):
+    (tmp_path / "saved").write_text("geheim\n" if "16" in encoding else "für", encoding=encoding)
+    with pytest.raises(ValueError, match="saved: is not UTF-8 text; save it as UTF-8$"):
+        Connection({"user": "ann", option: tmp_path / "saved"}
+                   | ({} if option == "password_file" else {"password": "p"}))
+
+
 def test_a_token_file_is_read_again_and_its_last_token_outlasts_a_gap(tmp_path, monkeypatch):
     file, seen, revoked = tmp_path / "token", [], {"Bearer t1"}
 
@@ -112,7 +121,7 @@ def test_a_replaced_ca_file_is_read_again(tmp_path, monkeypatch):
         with pytest.raises(troupe.Error, match="certificate"):
             await connection.request(connection.endpoint, "GET", "/", None, 30)
         text = "# für alle\n" + (tmp_path / "new/authority.pem").read_text()
-        file.write_bytes(text.replace("\n", "\r\n").encode("utf-16"))
+        file.write_bytes(text.replace("\n", "\r\n").encode("utf-8-sig"))
         reply = await connection.request(connection.endpoint, "GET", "/", None, 30)
         assert reply.body == "trusted"
         await connection.close()

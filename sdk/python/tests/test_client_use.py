@@ -59,7 +59,7 @@ async def reading(w: troupe.Workflow) -> list[int]:
 
 @app.workflow(cancellation="stop")
 async def failing(w: troupe.Workflow) -> None:
-    await w.run("parse", lambda: int("many"))
+    await w.step("parse", int, "many")
 
 
 @pytest.fixture

@@ -85,7 +85,7 @@ class Dealer:
         self.results = {}
         self.errors = []
         self.extra = {}
-        self.registration = {"registration": "r"}
+        self.registration = {"registration": "r", "filters_types": True}
 
     async def respond(self, request):
         body = await request.json()
@@ -323,6 +323,7 @@ class RunDealer(Dealer):
     """Hands out the turns of one live run."""
 
     app = flows
+    level = 7
 
     def __init__(self):
         super().__init__()
@@ -330,7 +331,8 @@ class RunDealer(Dealer):
         attempts.clear()
 
     async def turn(self, identifier, appends, name="", owner="o", waits=True, **members):
-        start = {"number": 1, "kind": "start", "time_ms": 0, "input": {"name": name}}
+        start = {"number": 1, "kind": "start", "time_ms": 0, "input": {"name": name},
+                 "level": self.level}
         self.turns.append({"id": identifier, "type": "flow", "key": "k", "now_ms": 0, **members,
                            "run": {"owner": owner, "appends": appends, "position": identifier,
                                    "seed": "0", "version": 1,
@@ -409,18 +411,39 @@ def test_a_run_that_must_run_alone_waits_until_the_others_are_given_up():
     assert [each["alone"] for each in dealer.requests if "alone" in each] == ["alone"]
 
 
-def test_a_node_that_rejects_live_runs_gets_the_registration_without_them(caplog):
+def test_a_version_on_the_earlier_engine_warns_and_cannot_keep_its_runs(caplog):
     dealer = RunDealer()
-    dealer.errors = [error(400, "invalid_argument", message="live_runs: is unknown; the members")]
     del dealer.registration["live_runs"]
 
     async def scenario():
         async with dealer.serving():
             await dealer.until(lambda: len(dealer.requests) > 2)
+        async with node(dealer.respond) as endpoints:
+            await flows.serve(endpoints=endpoints, keep_runs=True)
 
-    run(scenario())
-    assert ["live_runs" in each for each in dealer.requests[:2]] == [True, False]
-    assert "earlier workflow engine" in caplog.text
+    with pytest.raises(troupe.Error, match="keep_runs needs live runs"):
+        run(scenario())
+    assert dealer.requests[0]["live_runs"] and "earlier workflow engine" in caplog.text
+
+
+@pytest.mark.parametrize("sign", ["unknown member", "registration", "journal"])
+def test_a_cluster_before_0_6_0_ends_the_worker_before_it_runs_anything(sign):
+    dealer = RunDealer()
+    if sign == "unknown member":
+        dealer.errors = [error(400, "invalid_argument", message="live_runs: is unknown; the")]
+    elif sign == "registration":
+        del dealer.registration["filters_types"]
+    else:
+        dealer.level = 6
+
+    async def scenario():
+        async with dealer.serving():
+            await dealer.turn("1", 0, waits=False)
+            await dealer.worker
+
+    with pytest.raises(troupe.Error, match="needs a cluster of 0.6.0 or later") as raised:
+        run(scenario())
+    assert (raised.value.code, dealer.results) == ("refused", {})
 
 
 def test_a_rejected_registration_raises():

@@ -33,7 +33,7 @@ def bank(version=1, step="charge"):
 
     @app.workflow(cancellation="stop")
     async def payment(w: troupe.Workflow, cents: int) -> int:
-        await w.run(step, lambda cents: None, cents)
+        await w.step(step, abs, cents)
         await w.sleep(timedelta(days=1))
         return cents
 

@@ -27,7 +27,7 @@ class ScriptedNode:
         self.has_work.set()
         if request.path == "/actors/v1":
             return self.batch()
-        return web.json_response({"registration": "r", "turns": []},
+        return web.json_response({"registration": "r", "filters_types": True, "turns": []},
                                  headers={"Troupe-Forwarded": "true"})
 
     def batch(self) -> web.Response:
@@ -55,15 +55,15 @@ def test_work_moves_to_the_leader_and_to_no_other_endpoint(is_worker: bool,
                                                            kind: type[ScriptedNode]) -> None:
     async def scenario() -> None:
         follower = kind(web.json_response({"leads": False}))
-        released = kind(web.json_response({"apps": ["a"]}))
+        foreign = kind(web.json_response({"apps": ["a"]}))
         leader = kind(web.json_response({"leads": True}))
-        async with (node(follower.respond, True) as first, node(released.respond, True) as second,
+        async with (node(follower.respond, True) as first, node(foreign.respond, True) as second,
                     node(leader.respond, True) as third):
             work = asyncio.create_task((serve if is_worker else call)([*first, *second, *third]))
             try:
-                await released.was_probed.wait()
+                await foreign.was_probed.wait()
                 await leader.has_work.wait()
-                assert not released.has_work.is_set()
+                assert not foreign.has_work.is_set()
             finally:
                 work.cancel()
                 await asyncio.wait([work])

@@ -18,15 +18,15 @@ from troupe._workflow.live import task_order
 from troupe._workflow.live.run import LiveRun, RunTurn
 
 
-def continued(flow, history, now_ms=1, level=4, clock=lambda: 0, appends=None, given=None,
-              pages=(), **options):
+def continued(flow, history, now_ms=1, clock=lambda: 0, appends=None, given=None, pages=(),
+              **options):
     """Confirms each append and runs its attempts. Returns the appended records. `pages` has
     members for the turns after the first."""
     app = troupe.App("a")
     workflow = app.workflow(flow, **options)
     app.schema()
     host = Mock(clock=clock, was_paused=lambda _: False, is_draining=lambda _: False)
-    start = {"kind": "start", "input": given or {}, "level": level}
+    start = {"kind": "start", "input": given or {}, "level": 7}
     journal = [{"number": number, "time_ms": 1, **record}
                for number, record in enumerate([start, *history], 1)]
     run, appends = None, [] if appends is None else appends
@@ -69,7 +69,7 @@ FAILED_ONCE = [about(1, "ready"), about(1, "attempt"),
     (FAILED_ONCE, 24, 24, ["result", "deliver"])])  # The receiver may have forgotten the key.
 def test_the_retry_period_excludes_waits_for_a_permit(earlier, ready_hour, hour, expected):
     async def flow(w: troupe.Workflow) -> None:
-        await w.run("a", lambda: 1 / 0, limit=troupe.Limit("a", 1))
+        await w.options(limit=troupe.Limit("a", 1)).step("a", divmod, 1, 0)
 
     ready = about(1, "ready", time_ms=ready_hour * HOUR_MS)
     records = continued(flow, [effect(1, "a", limit=True), *earlier, ready], hour * HOUR_MS)
@@ -77,10 +77,10 @@ def test_the_retry_period_excludes_waits_for_a_permit(earlier, ready_hour, hour,
     assert continued(flow, [effect(1, "a", limit=True)], hour * HOUR_MS) == []
 
 
-@pytest.mark.parametrize("level, news, offered, expected", [
-    (5, [], [True, True], [1, 1]), (5, ["wait"], [True], []),
-    (5, ["wait", "ready"], [True, False], [1]), (4, ["ready"], [False], [1])])
-def test_an_offered_attempt_runs_unless_a_wait_declines_it(level, news, offered, expected):
+@pytest.mark.parametrize("news, offered, expected", [
+    ([], [True, True], [1, 1]), (["wait"], [True], []),
+    (["wait", "ready"], [True, False], [1])])
+def test_an_offered_attempt_runs_unless_a_wait_declines_it(news, offered, expected):
     def act() -> int:
         return troupe.attempt().number
 
@@ -89,33 +89,31 @@ def test_an_offered_attempt_runs_unless_a_wait_declines_it(level, news, offered,
             await w.options(limit=troupe.Limit("db", 1)).step(name, act)
 
     later = [about(1, kind, number=number, time_ms=1) for number, kind in enumerate(news, 9)]
-    records = continued(flow, [], level=level, pages=[{"more": True}, {"records": later}])
+    records = continued(flow, [], pages=[{"more": True}, {"records": later}])
     assert ["offered" in each for each in records if each["kind"] == "attempt"] == offered
     assert [int(each["text"]) for each in records if each["kind"] == "result"] == expected
 
 
-def test_a_rate_is_recorded_with_its_period_and_needs_level_5():
+def test_a_rate_is_recorded_with_its_period():
     async def flow(w: troupe.Workflow) -> None:
         rate = troupe.Limit("a", 9, per=datetime.timedelta(minutes=1))
         await w.options(limit=rate).step("a", int)
 
-    step, = (each for each in continued(flow, [], level=5) if each["kind"] == "step")
+    step, = (each for each in continued(flow, []) if each["kind"] == "step")
     assert step["limit"] == {"name": "a", "key": "", "max": 9, "per_ms": 60_000}
-    attempt = continued(flow, [{**step, "limit": True}, about(1, "ready")], level=5)[0]
+    attempt = continued(flow, [{**step, "limit": True}, about(1, "ready")])[0]
     assert attempt["kind"] == "attempt" and "holds_permit" not in attempt
-    *others, end = continued(flow, [], level=4)
-    assert end["phase"] == "stuck" and "level 5" in end["error"]
-    assert "step" not in [each["kind"] for each in others]
 
 
 def test_the_repeat_of_a_lost_attempt_waits_for_its_rate():
     async def flow(w: troupe.Workflow) -> None:
-        await w.run("a", lambda: 1, limit=troupe.Limit("a", 1, per=datetime.timedelta(days=1)))
+        rate = troupe.Limit("a", 1, per=datetime.timedelta(days=1))
+        await w.options(limit=rate).step("a", int, 1)
 
     history = [effect(1, "a", limit=True), about(1, "ready"), about(1, "attempt")]
-    failure, = continued(flow, history, level=5)
+    failure, = continued(flow, history)
     assert (failure["kind"], failure["cause"]) == ("failure", "lost")
-    assert continued(flow, [*history, failure, about(1, "ready")], level=5)[0]["kind"] == "attempt"
+    assert continued(flow, [*history, failure, about(1, "ready")])[0]["kind"] == "attempt"
 
 
 @pytest.mark.parametrize("has_run, hour, expected", [
@@ -123,11 +121,11 @@ def test_the_repeat_of_a_lost_attempt_waits_for_its_rate():
     (True, 24, ["result", "deliver"])])
 def test_a_pause_uses_up_no_retries_and_ages_only_a_step_that_has_run(has_run, hour, expected):
     async def flow(w: troupe.Workflow) -> None:
-        await w.run("a", lambda: 1 / 0)
+        await w.step("a", divmod, 1, 0)
 
     earlier = [*FAILED_ONCE[1:], about(1, "ready")] if has_run else []
     history = [effect(1, "a"), *earlier, about(1, "ready", time_ms=hour * HOUR_MS)]
-    records = continued(flow, history, hour * HOUR_MS, level=5)
+    records = continued(flow, history, hour * HOUR_MS)
     assert [each["kind"] for each in records[:2]] == expected
 
 
@@ -142,13 +140,13 @@ def test_a_rate_needs_a_valid_period(per):
     ("interrupt", False, ["undo book"], "failed")])
 def test_a_handler_s_bug_fails_the_run_unless_it_can_wait_for_a_repair(rule, alerts, names, phase):
     async def flow(w: troupe.Workflow) -> None:
-        step = w.run("take", int)  # The result's `threw` makes it stand for a call.
-        await w.run("book", int).undo(int)
+        step = w.step("take", int)  # The result's `threw` makes it stand for a call.
+        await w.step("book", int).undo(int)
         try:
             await step
         except troupe.StepFailed:
             if alerts:
-                await w.run("alert", int)
+                await w.step("alert", int)
             raise
 
     options = {"kind": "options", "text": json.dumps({"cancellation": rule})}
@@ -168,15 +166,17 @@ def test_what_follows_an_attempt_is_the_same_in_all_sdks(case):
         raise troupe.Reject("no") if case["attempt"] == "reject" else OSError()
 
     async def flow(w: troupe.Workflow) -> None:
-        await w.run("a", act, retries=case.get("retries"), at_most_once="once" in case).undo(int)
+        steps = w.options(retries=case.get("retries"), at_most_once="once" in case)
+        await steps.step("a", act).undo(int)
 
     history = [effect(1, "a")]
     for cause in case["earlier"]:
         failure = about(1, "failure", cause=cause, error="the attempt timed out", retry_ms=0)
         history += [about(1, "attempt"), *[failure, about(1, "ready")] * (cause != "crash")]
-    records = continued(flow, history, level=case.get("level", 5))
+    records = continued(flow, history)
     end = next(each for each in records if each["kind"] != "attempt")
-    is_undone = any(each.get("name") == "undo a" for each in records)
+    is_undone = end.get("state") == "failed" and any(each.get("name") == "undo a"
+                                                     for each in records)
     assert ("undone" if is_undone else end.get("state", end["kind"])) == case["expected"]
 
 
@@ -184,32 +184,31 @@ def test_what_follows_an_attempt_is_the_same_in_all_sdks(case):
     (True, True, [1, 2]), (True, False, []), (False, False, [1, 2])])
 def test_a_stuck_run_names_at_most_once_steps_only_if_their_errors_escape(is_once, is_cause, steps):
     async def flow(w: troupe.Workflow) -> None:
-        first = w.run("a", int, at_most_once=is_once)
-        w.run("b", int)
-        w.run("c", int, at_most_once=True)
+        first = w.options(at_most_once=is_once).step("a", int)
+        w.step("b", int)
+        w.options(at_most_once=True).step("c", int)
         try:
             await first
         except troupe.StepUncertain as error:
             raise KeyError from error if is_cause else None
 
     history = [*map(effect, [1, 2, 3], "abc"), *ended(1, "uncertain", error="reset")]
-    end = continued(flow, history, level=5)[-1]
+    end = continued(flow, history)[-1]
     assert (end["steps"], end["caught"]) == (steps, not is_once)
 
 
-@pytest.mark.parametrize("level, hours", [(4, 0), (5, 6)])
-def test_the_time_catches_up_where_a_resumed_function_was_stuck(level, hours):
+def test_the_time_catches_up_where_a_resumed_function_was_stuck():
     async def flow(w: troupe.Workflow) -> int:
         began = w.now
         assert is_fixed
         return (w.now - began).seconds // 3600
 
     is_fixed = False
-    history = [*continued(flow, [], level=level), {"kind": "resume", "time_ms": 6 * HOUR_MS + 1}]
+    history = [*continued(flow, []), {"kind": "resume", "time_ms": 6 * HOUR_MS + 1}]
     is_fixed = True
     for _ in range(2):  # The second is a replay.
-        history += continued(flow, history, level=level)
-        assert history[-1]["value"] == hours
+        history += continued(flow, history)
+        assert history[-1]["value"] == 6
 
 
 @pytest.mark.parametrize("rest", ["bug", "branch", "step", "return"])
@@ -218,19 +217,19 @@ def test_a_run_that_was_cancelled_while_stuck_only_undoes(rest):
         async def branch() -> None:
             raise KeyError
 
-        await w.run("a", int).undo(int)
+        await w.step("a", int).undo(int)
         assert rest != "bug"
         if rest == "branch":
             asyncio.create_task(branch())
             await asyncio.Event().wait()
         if rest == "step":
-            w.run("b", int)
+            w.step("b", int)
 
     history = [{"kind": "options", "text": '{"cancellation":"stop"}'}, effect(1, "a"),
                *ended(1, "completed", text="1"), {"kind": "cancel"},
                {"kind": "resume", "undoes": True}]
     for _ in range(2):  # The second is a replay.
-        history += continued(flow, history, level=5)
+        history += continued(flow, history)
         assert [each["name"] for each in history if each["kind"] == "step"] == ["a", "undo a"]
         assert history[-1]["error"] == "the run was cancelled"
 
@@ -284,18 +283,6 @@ def test_steps_keep_their_keys_in_another_order_and_equal_steps_get_their_own():
     assert len({each for _, *both in keys("aab") for each in both}) == 6
 
 
-@pytest.mark.parametrize("was_run", [True, False])
-def test_changing_the_method_under_a_pending_step_keeps_its_key(was_run):
-    def code(uses_run):
-        async def flow(w: troupe.Workflow) -> str:
-            name = "ann"
-            return await (w.run("a", lambda: key(name)) if uses_run else w.step("a", key, name))
-        return flow
-
-    first = continued(code(was_run), [])
-    assert continued(code(not was_run), first[:2])[-1]["value"] == first[-1]["value"]
-
-
 @pytest.mark.parametrize("is_same_side, items, phase", [
     (True, "aa", "completed"), (False, "ab", "completed"), (False, "aa", "stuck")])
 def test_another_python_replays_only_steps_that_it_can_tell_apart(monkeypatch, is_same_side, items,
@@ -334,15 +321,14 @@ def test_the_unread_result_of_a_cancelled_step_is_reported_once():
     assert [each.get("phase") for each in continued(flow, history)] == ["completed"]
 
 
-def test_a_replay_sends_only_its_last_progress_which_needs_level_5():
+def test_a_replay_sends_only_its_last_progress():
     async def flow(w: troupe.Workflow) -> None:
         for number in range(3):
             w.set_progress(await w.step("a", int, number))
 
-    history = continued(flow, [], level=5, progress=int)
+    history = continued(flow, [], progress=int)
     assert [each["value"] for each in history if each["kind"] == "progress"] == [0, 1, 2]
-    assert continued(flow, history, level=5, progress=int) == history[-2:]
-    assert "needs feature level 5" in continued(flow, [], progress=int)[-1]["error"]
+    assert continued(flow, history, progress=int) == history[-2:]
 
 
 def test_a_default_from_the_clock_is_hashed_but_an_earlier_journal_may_omit_it():
@@ -350,11 +336,12 @@ def test_a_default_from_the_clock_is_hashed_but_an_earlier_journal_may_omit_it()
     class Bill:
         era: int = dataclasses.field(default_factory=lambda: datetime.date.today().year // 1000)
 
-    async def flow(w: troupe.Workflow) -> None:
-        await w.run("a", key, Bill(2))
+    async def flow(w: troupe.Workflow, bill: Bill | None = None) -> None:
+        w.send(w._engine.workflow, "other", "start", Bill(2))
 
-    assert continued(flow, [])[0]["check"] == digest([{"era": 2}])
-    assert continued(flow, [effect(1, "a", check=digest([{}]))])[-1]["phase"] == "completed"
+    send = continued(flow, [])[0]
+    assert send["check"] == digest({"bill": {"era": 2}})
+    assert continued(flow, [send | {"check": digest({"bill": {}})}])[-1]["phase"] == "completed"
 
 
 def test_an_input_s_default_from_the_clock_is_recorded_but_an_earlier_journal_may_omit_it():
@@ -362,7 +349,7 @@ def test_an_input_s_default_from_the_clock_is_recorded_but_an_earlier_journal_ma
         era: int = pydantic.Field(default_factory=lambda: datetime.date.today().year // 1000)
 
     async def flow(w: troupe.Workflow, bill: Bill) -> int:
-        return bill.era + await w.run("a", int)
+        return bill.era + await w.step("a", int)
 
     given = {"bill": {}}
     assert continued(flow, [], given=given)[0]["text"] == '{"input":{"bill":{"era":2}}}'
@@ -422,6 +409,6 @@ def test_a_cancelled_step_that_completes_unread_is_reported_once():
         await w.step("b", int)
         step.cancel()
 
-    history = continued(flow, [], level=5)
+    history = continued(flow, [])
     assert [each["step"] for each in history if "error" in each] == [1]
-    assert continued(flow, history, level=5) == history[-1:]
+    assert continued(flow, history) == history[-1:]

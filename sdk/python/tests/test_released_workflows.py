@@ -18,7 +18,7 @@ import pytest
 import conformance_app
 import troupe
 from conformance_app import Approve
-from in_memory import Shard
+from in_memory import Shard, defaults, run_turn
 
 SECOND = timedelta(seconds=1)
 
@@ -50,6 +50,14 @@ def engine(request, troupe_simulation):
     if request.param == "live" and "TROUPED" not in os.environ:
         pytest.skip("TROUPED is not set")
     return Shard if request.param == "released" else functools.partial(LiveShard, troupe_simulation)
+
+
+def nothing(*_):
+    pass
+
+
+def repeat(text, count):
+    return text * count
 
 
 def app_of(function, version=1):
@@ -107,7 +115,7 @@ def test_a_race_has_the_same_winner_in_every_replay(engine):
 
 def test_a_cancellation_waits_for_a_step_and_interrupts_once(engine):
     async def flow(w: troupe.Workflow) -> str:
-        made = await w.run("reserve", lambda: "booking")
+        made = await w.step("reserve", str, "booking")
         try:
             await w.sleep(SECOND)
         except troupe.Cancelled:
@@ -128,7 +136,7 @@ def test_handlers_for_any_exception_cannot_disturb_a_wait(engine):
         except BaseException:
             return "wrong"
         finally:
-            await w.run("cleanup", lambda: None)
+            await w.step("cleanup", int)
         return "right"
 
     run = Run(flow, engine)
@@ -141,7 +149,7 @@ def test_a_loop_around_a_bare_except_does_not_hang(engine):
     async def flow(w: troupe.Workflow) -> int:
         while True:
             try:
-                return await w.run("one", lambda: 1)
+                return await w.step("one", int, 1)
             except:  # noqa: E722
                 pass
 
@@ -179,7 +187,7 @@ def test_time_randomness_and_logs_are_safe_under_replay(engine, caplog):
     async def flow(w: troupe.Workflow) -> float:
         began = w.now
         w.log("hello %s", "there")
-        await w.run("echo", lambda *_: None, w.random.random(), began)
+        await w.step("echo", nothing, w.random.random(), began)
         await w.sleep(3 * SECOND)
         return (w.now - began).total_seconds()
 
@@ -196,7 +204,7 @@ def test_retries_double_their_delay_and_resume_keeps_the_key(engine):
         return 1 // (len(attempts) > 3)
 
     async def flow(w: troupe.Workflow) -> int:
-        return await w.run("flaky", flaky, retries=2)
+        return await w.options(retries=2).step("flaky", flaky)
 
     run = Run(flow, engine, drain=False)
     status = run.after(10)
@@ -211,21 +219,36 @@ def test_retries_double_their_delay_and_resume_keeps_the_key(engine):
 def test_resume_does_not_retry_a_step_that_later_steps_depend_on(engine):
     attempts = []
 
+    def flaky() -> None:
+        attempts.append(1)
+        raise OSError
+
     async def flow(w: troupe.Workflow) -> None:
         try:
-            await w.run("flaky", lambda: attempts.append(1) + 1, retries=0)
+            await w.options(retries=0).step("flaky", flaky)
         finally:
-            await w.run("undo", lambda: None)
+            await w.step("undo", int)
 
     run = Run(flow, engine)
     run.call("resume")
     assert (run.after()["phase"], attempts) == ("stuck", [1])
 
 
+def test_a_lost_attempt_counts_against_the_retries():
+    paid = []
+
+    async def flow(w: troupe.Workflow) -> None:
+        await w.options(retries=0).step("pay", paid.append, 1)
+
+    run = Run(flow, drain=False)
+    run.shard.inbox[0][1]["attempt"] = 2
+    assert "attempt 1 timed out or was lost" in run.after()["error"] and not paid
+
+
 def test_changed_steps_make_a_run_stuck_until_a_version_test_keeps_them(engine):
     def code(keeps_old):
         async def flow(w: troupe.Workflow) -> int:
-            await w.run("old" if keeps_old(w) else "new", lambda: None)
+            await w.step("old" if keeps_old(w) else "new", int)
             await w.sleep(60 * SECOND)
             return w.version
         return flow
@@ -253,7 +276,7 @@ def test_resume_moves_a_run_to_the_version_with_the_fix(engine):
 
 def test_a_restart_keeps_signals_and_ignores_earlier_results(engine):
     async def flow(w: troupe.Workflow, again: bool) -> str:
-        step = w.run("say", lambda: f"again is {again}")
+        step = w.step("say", str, f"again is {again}")
         if again:
             w.restart(again=False)
         await w.signal(Approve)
@@ -281,7 +304,7 @@ async def exits(w: troupe.Workflow) -> None:
 
 
 async def forgets_await(w: troupe.Workflow) -> int:
-    return w.run("one", lambda: 1)
+    return w.step("one", int, 1)
 
 
 async def too_many_steps(w: troupe.Workflow) -> None:
@@ -291,15 +314,18 @@ async def too_many_steps(w: troupe.Workflow) -> None:
 
 async def too_large(w: troupe.Workflow) -> None:
     for _ in range(2):
-        await w.run("large", lambda: "x" * 600_000)
+        await w.step("large", repeat, "x", 600_000)
 
 
 async def unfit_result(w: troupe.Workflow) -> None:
-    await w.run("odd", lambda: object())
+    await w.step("odd", object)
 
 
 async def nested_step(w: troupe.Workflow) -> None:
-    await w.run("outer", lambda: w.sleep(SECOND), retries=0)
+    def outer() -> None:
+        w.sleep(SECOND)
+
+    await w.options(retries=0).step("outer", outer)
 
 
 @pytest.mark.parametrize("flow, text", [
@@ -319,10 +345,11 @@ def test_what_only_the_live_engine_allows_makes_the_run_stuck(flow, text):
 
 
 @pytest.mark.parametrize("use", [
-    lambda w: w.shielded(), lambda w: w.should_restart, lambda w: w.run("a", int).undo(int),
-    lambda w: w.run("a", int, at_most_once=True), lambda w: w.run("a", int, timeout=SECOND),
-    lambda w: w.run("a", int, limit=troupe.Limit("a", 1)), lambda w: w.step("a", int).cancel(),
-    lambda w: w.options(retries=1).step("a", int)])
+    lambda w: w.shielded(), lambda w: w.should_restart, lambda w: w.step("a", int).undo(int),
+    lambda w: w.options(at_most_once=True).step("a", int),
+    lambda w: w.options(timeout=SECOND).step("a", int),
+    lambda w: w.options(limit=troupe.Limit("a", 1)).step("a", int),
+    lambda w: w.options(rejects=[KeyError]).step("a", int), lambda w: w.step("a", int).cancel()])
 def test_a_feature_of_live_runs_makes_the_run_stuck_with_that_cause(use):
     async def flow(w: troupe.Workflow) -> None:
         use(w)
@@ -343,10 +370,10 @@ def test_a_step_with_unfit_arguments_is_stuck_at_once_and_resumes_after_a_fix(en
         return double(1)
 
     async def wrong(w: troupe.Workflow) -> int:
-        return await w.run("double", double)
+        return await w.step("double", double)
 
     async def fixed(w: troupe.Workflow) -> int:
-        return await w.run("double", supplied) + await w.run("no signature", max, 3, 4)
+        return await w.step("double", supplied) + await w.step("no signature", max, 3, 4)
 
     run = Run(wrong, engine)
     status = run.after()
@@ -367,15 +394,15 @@ def test_a_deadline_that_is_never_awaited_gives_a_warning(engine):
 
 def test_many_steps_after_a_large_result_start_in_several_handlers(engine):
     async def flow(w: troupe.Workflow) -> int:
-        large = await w.run("large", lambda: "x" * 300_000)
-        return sum([await each for each in [w.run("part", lambda: len(large)) for _ in range(20)]])
+        large = await w.step("large", repeat, "x", 300_000)
+        return sum([await each for each in [w.step("part", large.__len__) for _ in range(20)]])
 
     assert Run(flow, engine).after()["result"] == 6_000_000
 
 
 def test_a_change_to_a_result_or_the_input_does_not_reach_the_journal(engine):
     async def flow(w: troupe.Workflow, given: Any) -> Any:
-        made = await w.run("make", lambda: [])
+        made = await w.step("make", list)
         made.append(1)
         given.append(2)
         await w.sleep(SECOND)
@@ -388,7 +415,7 @@ def test_a_step_runs_only_with_its_recorded_arguments():
     names, paid = ["ann", "bob"], []
 
     async def flow(w: troupe.Workflow) -> None:
-        for step in [w.run("pay", paid.append, name) for name in names]:
+        for step in [w.step("pay", paid.append, name) for name in names]:
             await step
 
     run = Run(flow, drain=False)
@@ -405,7 +432,7 @@ def test_a_retry_after_a_replay_runs_only_with_its_recorded_arguments(engine):
         raise troupe.Retry(60 * SECOND)
 
     async def flow(w: troupe.Workflow) -> None:
-        await w.run("pay", pay, names[0])
+        await w.step("pay", pay, names[0])
 
     run = Run(flow, engine)
     names.reverse()
@@ -416,7 +443,7 @@ def test_a_finally_block_does_not_change_the_arguments_of_a_step(engine):
     async def flow(w: troupe.Workflow) -> int:
         names = ["ann"]
         try:
-            return await w.run("count", len, names)
+            return await w.step("count", len, names)
         finally:
             names.clear()
 
@@ -443,7 +470,7 @@ def shop(*added, version=1, **changed):
         item = dataclasses.replace(first, **changed)
         w.send(Stock, "k", Stock.take, item)
         for step in [w.call(Stock, "k", Stock.take, item), w.child(child, "k", item),
-                     w.run("use", lambda *_: None, item, [{"a": item}], {item})]:
+                     w.step("use", nothing, item, [{"a": item}], {item})]:
             await step
         await w.sleep(60 * SECOND)
 
@@ -503,7 +530,7 @@ def test_an_input_a_signal_and_a_result_are_validated_once_and_not_in_replays(en
         return Price(300)
 
     async def flow(w: troupe.Workflow, price: Price) -> list[Price]:
-        return [price, await w.signal(Price), await w.run("quote", quote)]
+        return [price, await w.signal(Price), await w.step("quote", quote)]
 
     app = troupe.App("a")
     app.workflow(name="W", signals=[Price])(flow)
@@ -547,7 +574,7 @@ def test_a_step_has_its_workflow_s_context_and_may_have_a_long_name(engine):
 
     async def flow(w: troupe.Workflow) -> list[str]:
         TENANT.set("acme")
-        return [await w.run("é" * 200, TENANT.get), await w.step("async", tenant)]
+        return [await w.step("é" * 200, TENANT.get), await w.step("async", tenant)]
 
     assert Run(flow, engine).after()["result"] == ["acme", "acme"]
 
@@ -580,35 +607,37 @@ def test_a_start_that_a_validator_rejects_leaves_the_key_free(engine, error):
     assert run.after()["result"] == 1
 
 
-def test_w_run_may_become_w_step_under_a_run(engine):
-    async def old(w: troupe.Workflow) -> int:
-        await w.run("a", lambda: int("11", base=2))
-        await w.signal(Approve)
-
-    async def new(w: troupe.Workflow) -> int:
-        first = await w.step("a", int, "11", base=2)
-        await w.signal(Approve)
-        return first + await w.step("b", int, "11", base=3)
-
-    run = Run(old, engine)
-    run.deploy(new, 2)
-    run.call("approve", ok=True)
-    assert run.after()["result"] == 7
-
-
 @dataclasses.dataclass
 class Secretive(Approve):
     password: str = "x"
 
 
 def test_a_result_of_a_subclass_has_only_the_fields_of_its_hint(engine):
-    def make() -> Approve:
-        return Secretive(True)
-
     async def flow(w: troupe.Workflow) -> list[Approve]:
-        return [await w.run("make", make), make()]
+        return [Secretive(True)]
 
-    assert Run(flow, engine).after()["result"] == [{"ok": True}] * 2
+    assert Run(flow, engine).after()["result"] == [{"ok": True}]
+
+
+def test_a_call_of_w_run_makes_the_run_stuck_and_names_w_step(engine):
+    async def flow(w: troupe.Workflow) -> None:
+        await getattr(w, "run")("a", int)
+
+    status = Run(flow, engine).after()
+    assert status["phase"] == "stuck" and "write w.step(" in status["error"]
+
+
+def test_a_child_that_starts_in_a_version_with_live_runs_is_a_live_run():
+    async def flow(w: troupe.Workflow) -> None:
+        await w.child(declared, "child")
+
+    app = troupe.App("a")
+    declared = app.workflow(name="W")(flow)
+    state = defaults(app.schema()["actors"]["W"]["fields"])
+    for is_live, name in (False, "troupe_start_child"), (True, "troupe_run_child"):
+        result, = run_turn(app, "W", state, [{"name": "start", "idempotency_key": "1"}],
+                           has_live_runs=is_live)
+        assert [each["name"] for each in result["actions"] if each.get("key") == "child"] == [name]
 
 
 def test_a_library_finds_the_workflow_and_can_skip_its_replays(engine):

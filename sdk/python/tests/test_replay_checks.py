@@ -81,8 +81,8 @@ class Ticket:
     (lambda: [name.upper() for name in {"a": 1, "b": 2}.keys() | {"c"}], "order of a set")])
 def test_a_value_that_differs_between_replays_fails_the_test(value, problem):
     async def flow(w: troupe.Workflow) -> None:
-        await w.run("first", nothing)
-        await w.run("use", nothing, value())
+        await w.step("first", nothing)
+        await w.step("use", nothing, value())
 
     with pytest.raises(Failure, match=f"flow/k is not deterministic: .*{problem}") as failure:
         result_of(flow)
@@ -109,7 +109,7 @@ def test_a_branch_on_the_date_fails_also_in_code_without_source(year):
 def test_a_loop_over_a_set_is_named_also_late_in_a_long_run():
     async def mail(w):
         for name in NAMES:
-            await w.run("mail", nothing, name)
+            await w.step("mail", nothing, name)
 
     @contextlib.asynccontextmanager
     async def span():
@@ -121,7 +121,7 @@ def test_a_loop_over_a_set_is_named_also_late_in_a_long_run():
 
     async def flow(w: troupe.Workflow) -> None:
         for _ in range(21):
-            await w.run("first", nothing)
+            await w.step("first", nothing)
         await decorated(w)
 
     line = mail.__code__.co_firstlineno + 1
@@ -136,7 +136,7 @@ def test_a_variable_that_a_step_changes_and_a_differing_result_are_found():
 
     async def flow(w: troupe.Workflow) -> None:
         if not done:
-            await w.run("mark", lambda: done.append(1))
+            await w.step("mark", done.append, 1)
 
     async def listing(w: troupe.Workflow) -> list[str]:
         return list(NAMES)
@@ -157,9 +157,12 @@ def test_deterministic_code_passes_and_logs_once(caplog, capsys):
         def name(self):
             return super().name()
 
+    def now():
+        return time.time() + random.random()
+
     async def branch(w, number):
         await asyncio.sleep(number)
-        return await w.run("now", lambda: time.time() + random.random())
+        return await w.step("now", now)
 
     async def flow(w: troupe.Workflow) -> str:
         logging.getLogger("user").warning("hello", extra={"at": datetime.now()})
@@ -167,10 +170,10 @@ def test_deterministic_code_passes_and_logs_once(caplog, capsys):
         for value in (sorted(NAMES), NAMES, sum(len(name) for name in NAMES), list({3, 1, 2}),
                       min(NAMES), random.Random(1).random(), w.random.random(), w.now,
                       time.gmtime(0).tm_year, uuid.uuid5(uuid.NAMESPACE_URL, "a")):
-            await w.run("use", nothing, value)
+            await w.step("use", nothing, value)
         tasks = map(asyncio.create_task, map(functools.partial(branch, w), range(3)))
         for task in (await asyncio.wait(list(tasks)))[0]:
-            await w.run("use", nothing, task.result())
+            await w.step("use", nothing, task.result())
         return Derived().name()
 
     assert result_of(flow) == "base"
@@ -183,7 +186,7 @@ def test_the_replays_of_a_long_run_take_linear_time():
 
     async def flow(w: troupe.Workflow) -> None:
         for _ in range(300):
-            rounds.append(await w.run("step", nothing))
+            rounds.append(await w.step("step", nothing))
 
     result_of(flow)
     assert 2 * 300 < len(rounds) < 6 * 300
@@ -215,7 +218,7 @@ def test_check_runs_lists_the_runs_that_would_get_stuck(tmp_path):
     async def flow(w: troupe.Workflow) -> int:
         if w.version > 1:
             await w.sleep(timedelta(1))
-        return (await w.run("quote", quote)).cents + (await w.run("again", quote)).cents
+        return (await w.step("quote", quote)).cents + (await w.step("again", quote)).cents
 
     def result(text):
         return {"kind": "result", "step": 1, "state": "completed", "text": text}
@@ -245,7 +248,7 @@ def test_check_runs_lists_the_runs_that_would_get_stuck(tmp_path):
 def test_check_runs_replays_runs_of_the_released_engine(tmp_path):
     def version(name):
         async def flow(w: troupe.Workflow) -> None:
-            await w.run(name, quote)
+            await w.step(name, quote)
 
         return app_of(flow)[0]
 
@@ -253,6 +256,7 @@ def test_check_runs_replays_runs_of_the_released_engine(tmp_path):
     shard.call("flow", "k", "start")
     run = {"app": "a", "type": "flow", "key": "k", "phase": "running", "version": 1,
            "state": shard.states["flow", "k"], "state_version": 1}
-    for encoding in ("utf-8-sig", "utf-16", "utf-16-le"):
-        assert not reasons(tmp_path / "runs", version("quote"), run, encoding=encoding)
+    with pytest.raises(ValueError, match="runs: is not UTF-8 text; save it as UTF-8"):
+        reasons(tmp_path / "runs", version("quote"), run, encoding="utf-16")
+    assert not reasons(tmp_path / "runs", version("quote"), run, encoding="utf-8-sig")
     assert check_runs(version("price"), tmp_path / "runs") == [StuckRun("flow", "k", 1, mock.ANY)]

@@ -175,7 +175,6 @@ def version_with(version: int, input_class: str, *workflows: str) -> troupe.App:
 
     async def flow(w: troupe.Workflow, given: Input) -> Input:
         await w.step("new", bool, given)
-        await w.run("earlier", bool, given)
         await w.sleep(5 * MINUTE)
         return given
 

@@ -42,16 +42,8 @@ def serve(dealer: Dealer, results: int, **options: Any) -> None:
     (None, None), ([Failing, "Probe"], "Probe"), ([render], "render,render_step")])
 def test_every_exchange_names_the_served_types(types: Any, listed: str | None) -> None:
     dealer = Dealer()
-    dealer.registration["filters_types"] = True
     serve(dealer, 0, types=types)
     assert {each.get("types") for each in dealer.requests if "finished" in each} == {listed}
-
-
-def test_a_worker_takes_no_work_from_a_cluster_that_would_ignore_its_types() -> None:
-    dealer = Dealer()
-    with pytest.raises(troupe.Error, match="feature level 5"):
-        serve(dealer, 0, types=[render])
-    assert len(dealer.requests) == 1
 
 
 @pytest.mark.parametrize("types", [[], "Probe", ["Failing"], [int], [None]])

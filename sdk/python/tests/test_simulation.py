@@ -54,11 +54,11 @@ def reserve(guest: str) -> str:
 
 @app.workflow(signals=[Approve], cancellation="stop")
 async def booking(w: troupe.Workflow, guest: str, cents: int) -> str:
-    await w.run("reserve", reserve, guest).undo(lambda: None)
+    await w.step("reserve", reserve, guest).undo(int)
     try:
         await w.signal(Approve).within(48 * HOUR)
     except troupe.StepTimeout:
-        await w.run("release", lambda: None)
+        await w.step("release", int)
         return "undone"
     await w.call(Account, guest, Account.add, -cents)
     return "booked"
@@ -76,8 +76,12 @@ def simulate(troupe_simulation, function, *, version=1, **options):
 
 
 def one_step(troupe_simulation, step, **options):
+    def named():  # A step's function may not be a lambda.
+        return step()
+
     async def flow(w: troupe.Workflow) -> str:
-        return str(await w.run("step", step, **options))
+        function = named if step.__name__ == "<lambda>" else step
+        return str(await w.options(**options).step("step", function))
 
     return simulate(troupe_simulation, flow)
 
@@ -149,7 +153,7 @@ def test_the_same_seed_gives_the_same_history():
 def test_a_wait_that_cannot_end_fails_with_the_reason(troupe_simulation):
     async def flow(w: troupe.Workflow) -> None:
         await w.signal(Approve)
-        await w.run("divide", lambda: 1 / 0, retries=1)
+        await w.options(retries=1).step("divide", divmod, 1, 0)
 
     sim, run = simulate(troupe_simulation, flow, busy_max=60 * SECOND)
     ticker = sim.client.ref(Ticker, "t")
@@ -166,7 +170,7 @@ def test_a_wait_that_cannot_end_fails_with_the_reason(troupe_simulation):
     run.signal(Approve(True))
     with pytest.raises(Failure, match="it is stuck: .*ZeroDivisionError"):
         run.result()
-    sim.stub("divide", lambda: 1)
+    sim.stub("divide", lambda *_: 1)
     run.resume()
     assert run.result() is None
 
@@ -265,7 +269,7 @@ def test_a_run_stays_with_its_version_until_that_has_no_worker(troupe_simulation
 
         @made.workflow
         async def flow(w: troupe.Workflow) -> None:
-            await w.run(f"step {number}", lambda: None)
+            await w.step(f"step {number}", int)
             await w.sleep(HOUR)
             await w.sleep(HOUR)
 
@@ -300,7 +304,7 @@ def test_after_going_back_a_running_step_finishes_and_no_other_begins(troupe_sim
         @made.workflow
         async def flow(w: troupe.Workflow) -> None:
             for name in "ab":
-                await w.run(name, pay, name, at_most_once=True)
+                await w.options(at_most_once=True).step(name, pay, name)
 
         return made, flow
 
@@ -363,7 +367,7 @@ def test_virtual_time_waits_for_real_io_and_threads(troupe_simulation, service, 
             seen.append(await asyncio.wrap_future(pool.submit(fetch)))
         threading.Timer(0.05, loop.call_soon_threadsafe, [event.set]).start()
         await event.wait()
-        return " ".join(seen), round(loop.time() - began, 3)
+        return [" ".join(seen), round(loop.time() - began, 3)]
 
     assert one_step(troupe_simulation, step)[1].result() == "['ok ok ok', 20.0]"
     assert one_step(troupe_simulation, lambda: asyncio.run(asyncio.to_thread(fetch)))[1].result()
@@ -419,6 +423,7 @@ def test_a_function_that_an_ended_thread_has_woken_is_not_deadlocked(monkeypatch
     assert frames
 
 
+@pytest.mark.filterwarnings("ignore:in the workflow")
 def test_steps_and_other_threads_can_use_the_clients(troupe_simulation):
     def tick():
         return sim.client.ref(Ticker, "t").call(Ticker.tick)

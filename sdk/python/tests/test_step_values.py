@@ -4,7 +4,6 @@ import dataclasses
 import enum
 import functools
 import json
-import pickle
 import random
 import time
 from collections import deque
@@ -20,7 +19,6 @@ from troupe._errors import Mismatch
 from troupe._values.codecs import Codec, Field, Record, Types
 from troupe._workflow import arguments, columns, rejects
 from troupe._workflow.effects import Effect
-from troupe._workflow.frozen.unhinted import UNHINTED
 
 
 class Login(pydantic.BaseModel):
@@ -135,26 +133,17 @@ def test_a_result_that_would_change_is_rejected(hint: Any, value: Any) -> None:
         codec(hint).encode(value)
 
 
-@pytest.mark.parametrize("writer", [UNHINTED, codec(Any), codec(tuple[int, Any])])
+@pytest.mark.parametrize("writer", [codec(Any), codec(tuple[int, Any])])
 def test_no_writer_accepts_the_reserved_key(writer: Codec) -> None:
     with pytest.raises(Mismatch, match="reserved key"):
         writer.encode((200, {"$troupe.class": "fractions:Fraction", "value": "1/3"}))
 
 
 def test_stored_tags_load_under_a_new_hint_and_from_a_former_module() -> None:
-    assert codec(list[Receipt]).decode(UNHINTED.encode([Receipt(NOW)])) == [Receipt(NOW)]
-    assert codec(Login).decode(UNHINTED.encode(Login(day=1))) == Login(day=1)
+    login = {"$troupe.class": f"{__name__}:Login", "value": {"day": 1}}
+    assert codec(list[Login]).decode([login]) == codec(Any).decode([login]) == [Login(day=1)]
     stored = {"$troupe.class": "troupe._context:Cron", "value": {"expression": "x"}}
-    assert UNHINTED.decode(stored) == troupe.Cron("x")
-
-
-@pytest.mark.parametrize("module, value", [
-    ("_client", troupe.RunStatus("running", 1, None, "", False, NOW, None, 0, 0, [])),
-    ("_context", troupe.Address("a", "b")), ("_steps", troupe.Limit("a", 1))])
-def test_a_pickle_that_names_a_former_module_loads(module: str, value: object) -> None:
-    today = pickle.dumps(value, protocol=2)
-    former = today.replace(type(value).__module__.encode(), f"troupe.{module}".encode())
-    assert former != today and pickle.loads(former) == value
+    assert codec(Any).decode(stored) == troupe.Cron("x")
 
 
 class Declined(Exception):

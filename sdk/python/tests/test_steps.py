@@ -5,8 +5,6 @@ import contextlib
 import contextvars
 import dataclasses
 import os
-import subprocess
-import sys
 from collections.abc import Awaitable, Callable
 from datetime import timedelta
 from typing import Any
@@ -256,30 +254,3 @@ def test_a_named_race_gives_the_winner_s_value_and_loses_no_signal(site: Site) -
     site.start(flow)
     assert site.after(lambda: site.run.signal(Go(3))).result == [
         "('late', None)", "('go', Go(number=3))"]
-
-
-PROGRAM = """
-import asyncio, sys, troupe, troupe.testing
-app = troupe.App("a")
-
-@app.workflow
-async def flow(w: troupe.Workflow, method: str) -> None:
-    def decline() -> None:
-        raise KeyError(method)
-
-    await asyncio.gather(getattr(w, method)("a", int).undo(int).cleanup(int), asyncio.sleep(1))
-    await w.options(rejects=[KeyError]).step("b", decline)
-
-with troupe.testing.Simulation(app, nodes=1) as sim:
-    for method in ("step", "run"):
-        sim.client.workflow(flow, method).start(method)
-        try:
-            sim.client.workflow(flow, method).result()
-        except troupe.Error as error:
-            print(error.message, "troupe._workflow.frozen" in sys.modules)
-"""
-
-
-def test_only_w_run_imports_the_frozen_code() -> None:
-    output = subprocess.check_output([sys.executable, "-c", PROGRAM], text=True)
-    assert output == "'step' False\n'run' True\n"

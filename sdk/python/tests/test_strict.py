@@ -12,7 +12,6 @@ import pydantic
 import pytest
 
 import troupe
-from troupe._worker import worker
 from troupe.testing import Simulation
 
 pytestmark = pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")
@@ -517,47 +516,3 @@ def test_waiting_for_a_deleted_run_ends(shop: Shop) -> None:
     with pytest.raises(troupe.Error) as raised:
         next(statuses)
     assert raised.value.reason == "run_not_found"
-
-
-def test_a_strict_run_waits_for_a_worker_whose_sdk_can_continue_it(
-        shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def order(w: troupe.Workflow) -> None:
-        await w.sleep(2 * MINUTE)
-        await w.step("ship", shop.note, "ship")
-
-    shop.start(order=order)
-    for level, done in [(6, []), (7, ["ship"])]:
-        monkeypatch.setattr(worker, "SDK_LEVEL", level)
-        for each in shop.sim.workers:
-            each.kill()
-        shop.sim.start_worker()
-        shop.sim.advance(3 * MINUTE)
-        assert shop.done == done
-
-
-def test_the_status_of_an_undone_run_reaches_no_sdk_that_cannot_decode_it(
-        shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def order(w: troupe.Workflow) -> None:
-        await shop.pay(w)
-        await shop.ship_later(w)
-
-    async def audit(w: troupe.Workflow) -> None:
-        status = await w.workflow(shop.job, w.key.removeprefix("audit-")).status()
-        await w.sleep(5 * MINUTE)
-        await w.step("note", shop.note, status.phase)
-
-    shop.start("stop", order=order, other=order, **{"audit-order": audit, "audit-other": audit})
-    shop.run("other").start()
-    shop.run("order").cancel()
-    assert shop.end() == UNDONE
-    shop.run("audit-order").start()
-    shop.run("audit-other").start()
-    shop.sim.advance(MINUTE)
-    for level, last in [(6, "running"), (7, "failed")]:
-        shop.done.clear()
-        monkeypatch.setattr(worker, "SDK_LEVEL", level)
-        for each in shop.sim.workers:
-            each.kill()
-        shop.sim.start_worker()
-        shop.sim.advance(10 * MINUTE)
-        assert shop.done == [last]

@@ -252,20 +252,6 @@ def test_an_unset_field_still_gets_its_own_default_and_its_validator():
     assert Types().validating.codec(Named).decode({}).label == "auto"
 
 
-def test_a_step_without_a_return_hint_may_return_a_model():
-    app = troupe.App("a")
-    found = {"all": [Completion(object="chat.completion", id="a"), LATE], "plain": [1]}
-
-    @app.workflow
-    async def ask(w: troupe.Workflow) -> bool:
-        return await w.run("ask", lambda: found) == found
-
-    shard = Shard(app)
-    shard.call("ask", "k", "start")
-    shard.drain()
-    assert shard.call("ask", "k", "status")["value"]["result"] is True
-
-
 def test_a_message_with_an_unknown_field_in_an_exact_form_is_rejected():
     record = Record().define(Types().receiving, [Field("f", list[Movie] | dict[date, int])])
     assert record.decode({"f": {"2000-01-01T00:00:00": 1}}) == {"f": {date(2000, 1, 1): 1}}

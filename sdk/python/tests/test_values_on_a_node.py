@@ -91,7 +91,7 @@ def declare(app, name, hint, in_step=lambda value: value):
         def step() -> hint:
             return in_step(value)
 
-        return [value, await w.run("step", step), (await w.signal(signal)).value,
+        return [value, await w.step("step", step), (await w.signal(signal)).value,
                 await w.call(Keeper, w.key, Keeper.put, value)]
 
     def send(client, value):
@@ -145,7 +145,7 @@ def test_infinity_comes_back(cluster):
         assert set(send(cluster.client, -math.inf).values()) == {-math.inf}
 
 
-def test_a_partial_update_keeps_which_fields_were_set(cluster, caplog):
+def test_a_partial_update_keeps_which_fields_were_set(cluster):
     app = troupe.App("patches")
     send = declare(app, "Patches", Patch)
     with serving(cluster, app):
@@ -158,15 +158,6 @@ def test_a_partial_update_keeps_which_fields_were_set(cluster, caplog):
         assert cluster.client.ref("patches/Patches", "plain").call("get") == [whole]
         (_, state), = cluster.client.states(app._types["Patches"].cls, prefix="plain")
         assert state.kept[0].model_fields_set == {"email"}
-    assert "feature level 4" not in caplog.text
-
-
-def test_a_worker_warns_if_its_cluster_cannot_keep_unset_fields(caplog):
-    app = troupe.App("patches")
-    send = declare(app, "Patches", Patch)
-    with Cluster(nodes=1, flags=["--level-max=3"]) as earlier, serving(earlier, app):
-        assert send(earlier.client, Patch(name="a"))["state"] == Patch(name="a")
-    assert "until the cluster has feature level 4" in caplog.text
 
 
 def test_a_response_of_openai_comes_back_unchanged(cluster):

@@ -4,14 +4,12 @@ all SDKs share. Each test has its own workflow type or app."""
 import asyncio
 import contextlib
 import dataclasses
-import functools
 import itertools
 import logging
 import os
 import subprocess
 import sys
 import threading
-import time
 import uuid
 from datetime import timedelta
 from typing import Annotated, Any
@@ -123,10 +121,13 @@ def test_the_function_stays_alive_and_a_replay_repeats_no_log_line(site, caplog)
     starts, seen = [], []
 
     async def flow(w: troupe.Workflow) -> bool:
+        def draw() -> float:
+            return w.random.random()
+
         starts.append(1)
         began = w.now
         w.log("hello %s", "there")
-        await w.run("draw", lambda: w.random.random())
+        await w.step("draw", draw)
         await w.sleep(20 * MS)
         seen.append((w.random.random(), w.now, asyncio.get_running_loop().time()))
         await w.signal(Approve)
@@ -153,7 +154,7 @@ def test_asyncio_tools_give_the_same_order_in_a_replay(site):
         async def branch(number):
             async with two:
                 await asyncio.sleep(0.001 * (6 - number))
-                trace.append(await w.run("echo", int, number))
+                trace.append(await w.step("echo", int, number))
             return number
 
         pending = {asyncio.create_task(branch(number)) for number in range(6)}
@@ -162,8 +163,8 @@ def test_asyncio_tools_give_the_same_order_in_a_replay(site):
             trace += [hash(task) for task in (*done, *pending)]
         with contextlib.suppress(asyncio.TimeoutError):
             await asyncio.wait_for(w.signal(Approve), 0.001)
-        trace.append(await asyncio.wait_for(w.run("quick", int, 7), 3600))
-        for each in asyncio.as_completed([w.run("echo", int, number) for number in range(3)]):
+        trace.append(await asyncio.wait_for(w.step("quick", int, 7), 3600))
+        for each in asyncio.as_completed([w.step("echo", int, number) for number in range(3)]):
             trace.append(await each)
         traces.append(trace)
         await w.signal(Approve)
@@ -206,13 +207,13 @@ def test_a_task_group_fails_the_run_but_lets_a_shielded_scope_end(site):
         async def careful():
             with w.shielded():
                 await w.signal(Approve)
-                await w.run("shielded", done.append, 1)
-            await w.run("after", done.append, 2)
+                await w.step("shielded", done.append, 1)
+            await w.step("after", done.append, 2)
 
         async with asyncio.TaskGroup() as group:
             group.create_task(careful())
             group.create_task(asyncio.sleep(3600))
-            group.create_task(w.run("decline", decline))
+            group.create_task(w.step("decline", decline))
 
     run = site.deploy(flow)
     run.start()
@@ -262,19 +263,22 @@ async def forgets_await(w: troupe.Workflow) -> int:
 
 
 async def unfit_result(w: troupe.Workflow) -> None:
-    await w.run("odd", lambda: object())
+    await w.step("odd", object)
 
 
 async def too_large(w: troupe.Workflow) -> None:
-    await w.run("large", lambda: "x" * (1 << 20))
+    await w.step("large", "x".ljust, 1 << 20)
 
 
 async def unfit_arguments(w: troupe.Workflow) -> None:
-    await w.run("decline", decline, 1)
+    await w.step("decline", decline, 1)
 
 
 async def nested_step(w: troupe.Workflow) -> None:
-    await w.run("outer", lambda: w.sleep(HOUR), retries=0)
+    def outer() -> None:
+        w.sleep(HOUR)
+
+    await w.options(retries=0).step("outer", outer)
 
 
 def test_a_mistake_makes_only_its_run_stuck_and_names_the_line(site):
@@ -305,7 +309,7 @@ def test_a_branch_may_raise_what_its_parent_reads_later(site):
     assert outcome(site, flow) == "expected"
 
 
-def test_every_attempt_sees_the_variables_as_they_were_and_changes_none(site):
+def test_every_attempt_sees_the_arguments_as_they_were_and_changes_none(site):
     seen = []
 
     def note(*values):
@@ -319,16 +323,13 @@ def test_every_attempt_sees_the_variables_as_they_were_and_changes_none(site):
         names, steps = [], []
         for name in "ab":
             names.append(name)
-            steps += [w.run("closure", lambda: note(name, names)),
-                      w.run("default", lambda given=names: note(name, given)),
-                      w.run("partial", functools.partial(note, name, names)),
-                      w.run("arguments", note, name, names)]
+            steps.append(w.step("note", note, name, names))
         for step in steps:
             (await step).append("read")
         return names + await steps[0]
 
     assert outcome(site, flow) == ["a", "b", "a", "changed"]
-    assert sorted(seen) == ["('a', ['a'])"] * 8 + ["('b', ['a', 'b'])"] * 8
+    assert sorted(seen) == ["('a', ['a'])"] * 2 + ["('b', ['a', 'b'])"] * 2
 
 
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
@@ -343,9 +344,9 @@ def test_a_dropped_run_starts_nothing_and_continues_by_a_replay(site, monkeypatc
                     await w.signal(Approve)
                     break
                 unwound.append(w.key)
-                await w.run("wrong", cleaned.append, "wrong")
+                await w.step("wrong", cleaned.append, "wrong")
         finally:
-            await w.run("clean", cleaned.append, w.key)
+            await w.step("clean", cleaned.append, w.key)
 
     site.deploy(flow)
     for key in map(str, itertools.count()):
@@ -358,17 +359,6 @@ def test_a_dropped_run_starts_nothing_and_continues_by_a_replay(site, monkeypatc
     assert cleaned == ["0"]
 
 
-def test_a_worker_warns_once_of_a_lost_change(site, caplog):
-    async def flow(w: troupe.Workflow) -> list[int]:
-        results = []
-        for _ in range(3):
-            await w.run("add", lambda: results.append(1))
-        return results
-
-    assert outcome(site, flow) == []
-    assert caplog.text.count("a step changes results") == 1
-
-
 def test_attempts_count_against_the_concurrency(site):
     running, peaks = set(), []
 
@@ -379,7 +369,7 @@ def test_attempts_count_against_the_concurrency(site):
         running.remove(key)
 
     async def flow(w: troupe.Workflow) -> None:
-        await asyncio.gather(*(w.run("part", part) for _ in range(10)))
+        await asyncio.gather(*(w.step("part", part) for _ in range(10)))
 
     site.deploy(flow, serve={"concurrency": 3})
     for key in "abc":
@@ -392,9 +382,13 @@ def test_attempts_count_against_the_concurrency(site):
 def test_a_stopping_worker_reports_its_attempt_and_starts_no_other(site, caplog):
     begun, gate = [], threading.Event()
 
+    def hold(name: str) -> None:
+        begun.append(name)
+        gate.wait()
+
     async def flow(w: troupe.Workflow) -> None:
         for name in "ab":
-            await w.run(name, lambda: begun.append(name) or gate.wait())
+            await w.step(name, hold, name)
 
     run = site.deploy(flow, serve={"grace": HOUR})
     run.start()
@@ -413,7 +407,7 @@ def test_a_stopping_worker_reports_its_attempt_and_starts_no_other(site, caplog)
 
 def test_more_records_than_one_append_holds_survive_a_takeover(site):
     async def flow(w: troupe.Workflow) -> int:
-        total = sum(await asyncio.gather(*(w.run("echo", int, number) for number in range(1100))))
+        total = sum(await asyncio.gather(*(w.step("echo", int, number) for number in range(1100))))
         await w.signal(Approve)
         return total
 
@@ -437,7 +431,7 @@ def test_an_async_attempt_publishes_and_learns_of_a_cancellation(site):
 
     async def flow(w: troupe.Workflow) -> str:
         try:
-            await asyncio.gather(w.run("stream", stream).undo(undo),
+            await asyncio.gather(w.step("stream", stream).undo(undo),
                                  *(asyncio.sleep(3600) for _ in range(150)))
         except troupe.RunCancelled:
             return "stopped"
@@ -461,7 +455,7 @@ def test_a_cancellation_stops_a_function_that_waits_for_a_queue(site):
         async def feed():
             await queue.put(await w.signal(Approve))
 
-        await w.run("do", int).undo(undone.append, 1)
+        await w.step("do", int).undo(undone.append, 1)
         asyncio.create_task(feed())
         await asyncio.wait_for(queue.get(), 3600)
 
@@ -472,11 +466,21 @@ def test_a_cancellation_stops_a_function_that_waits_for_a_queue(site):
     assert (settled(run).error, undone) == ("the run was cancelled", [1])
 
 
-def test_an_undo_step_cannot_use_the_variable_that_its_step_assigns(site):
-    async def flow(w: troupe.Workflow) -> None:
-        room = await w.run("reserve", lambda: "r1").undo(lambda: print(room))
+@pytest.mark.parametrize("has_options", [False, True])
+def test_a_function_that_undoes_a_child_takes_keywords_as_in_w_step(site, has_options):
+    undone = []
 
-    assert "where room has no value; use troupe.attempt().result" in outcome(site, flow)
+    def revoke(*, retries: int) -> object:
+        undone.append(retries)
+        return object()  # The result of an undo step is not stored.
+
+    async def flow(w: troupe.Workflow, is_parent: bool) -> None:
+        if is_parent:
+            step = w.child(site.flow, "child", False)
+            await (step.undo_options() if has_options else step).undo(revoke, retries=3)
+            raise troupe.Reject("no")
+
+    assert (outcome(site, flow, True), undone) == ("failed: no", [3])
 
 
 def test_an_undo_step_may_be_a_call(site):
@@ -504,8 +508,12 @@ def test_an_undo_step_may_be_a_call(site):
 def test_the_default_cancellation_waits_for_a_step_and_interrupts_once(site):
     gate = threading.Event()
 
+    def reserve() -> str:
+        gate.wait()
+        return "booking"
+
     async def flow(w: troupe.Workflow) -> str:
-        made = await w.run("reserve", lambda: gate.wait() and "booking")
+        made = await w.step("reserve", reserve)
         try:
             await asyncio.sleep(3600)
         except troupe.Cancelled:
@@ -526,7 +534,7 @@ def test_a_restart_waits_for_effects_and_keeps_signals(site):
     said = []
 
     async def flow(w: troupe.Workflow, again: bool) -> bool:
-        step = w.run("say", said.append, again)
+        step = w.step("say", said.append, again)
         if again:
             w.restart(again=False)
         await step
@@ -547,7 +555,7 @@ def test_a_cancellation_ends_the_retries_that_a_restart_waits_for(site):
 
     async def flow(w: troupe.Workflow, again: bool) -> None:
         if again:
-            w.run("fail", fail, retry_delay_min=HOUR, retry_delay_max=HOUR)
+            w.options(retry_delay_min=HOUR, retry_delay_max=HOUR).step("fail", fail)
             w.restart(again=False)
         await w.sleep(HOUR)
 
@@ -571,7 +579,7 @@ def test_a_timeout_and_a_step_s_own_cancelled_error_are_retried_with_one_key(sit
         return 1
 
     async def flow(w: troupe.Workflow) -> int:
-        return await w.run("flaky", flaky, retries=2, retry_delay_min=MS).within(HOUR)
+        return await w.options(retries=2, retry_delay_min=MS).step("flaky", flaky).within(HOUR)
 
     assert "unknown outcome" in outcome(site, flow, step_timeout=100 * MS)
     site.run().resume()
@@ -583,7 +591,7 @@ def test_a_timeout_and_a_step_s_own_cancelled_error_are_retried_with_one_key(sit
 def test_changed_steps_make_a_run_stuck_until_a_version_test_keeps_them(site):
     def code(keeps_old):
         async def flow(w: troupe.Workflow) -> int:
-            await w.run("old" if keeps_old(w) else "new", int)
+            await w.step("old" if keeps_old(w) else "new", int)
             await w.signal(Approve)
             return w.version
         return flow
@@ -627,7 +635,7 @@ def test_a_result_or_an_argument_may_gain_a_field_but_not_lose_or_change_one(sit
             def make(_) -> cls:
                 return cls(19.99 if kind == "narrowed" else 5)
 
-            await w.run("make", make, [{"a": cls(1)}] if kind == "argument" else None)
+            await w.step("make", make, [{"a": cls(1)}] if kind == "argument" else None)
             await w.signal(Approve)
         return flow
 
@@ -672,34 +680,6 @@ def test_inputs_and_signals_are_validated_and_keep_their_generated_defaults(site
     assert seen == [seen[0]] * 2 and (seen[0][1].seats, run.status().queued_signals) == (2, 0)
 
 
-def test_a_released_run_ends_in_a_later_version_and_starts_live_children(site, caplog):
-    async def flow(w: troupe.Workflow, is_parent: bool) -> str:
-        if not is_parent:
-            with contextlib.suppress(troupe.Cancelled):
-                await w.signal(Approve)
-            return f"live {w.should_restart}"
-        await w.signal(Approve)
-        child = w.child(site.flow, "child", False)
-        with contextlib.suppress(troupe.Cancelled):
-            await child
-        return await w.run("echo", str, await child)
-
-    def as_released(app):  # Such a worker does not ask for live runs.
-        app._workflows = {}
-
-    run = site.deploy(flow, declare=as_released)
-    run.start(True)
-    with pytest.raises(troupe.Error, match='cancellation="stop" of W needs live runs'):
-        site.deploy(flow, cancellation="stop")
-    site.deploy(flow)
-    assert caplog.text.count("uses the earlier workflow engine") == 1
-    site.deploy(flow, 2)
-    run.signal(Approve(True))
-    wait_until(lambda: site.run("child").status().steps)
-    run.cancel()
-    assert run.result() == "live False"
-
-
 def test_the_released_engine_is_imported_only_for_its_runs():
     subprocess.run([sys.executable, "-c", "import sys, conformance_app as c; c.app.schema(); "
                     "assert 'troupe._workflow.released' not in sys.modules"], check=True,
@@ -709,16 +689,6 @@ def test_the_released_engine_is_imported_only_for_its_runs():
 def test_a_worker_advises_once_on_the_workflows_without_a_rule_for_cancellation(site, caplog):
     site.deploy(exits, declare=lambda app: app.workflow(cancellation="interrupt")(spins))
     assert caplog.text.count("cancelling a run of W only") == 1
-
-
-def test_a_worker_starts_if_an_earlier_sdk_has_frozen_a_generated_default(site, caplog):
-    def declare(factory):
-        return lambda app: app.actor(dataclasses.make_dataclass(
-            "User", [("era", int, dataclasses.field(default_factory=factory))]))
-
-    site.deploy(exits, declare=declare(lambda: 0))
-    site.deploy(exits, declare=declare(lambda: int(time.time() / 1e12)))
-    assert "a generated default stays frozen" in caplog.text
 
 
 def test_a_watch_after_the_result_has_the_events_since_the_start(site):

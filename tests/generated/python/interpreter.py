@@ -253,12 +253,8 @@ class Run:
         w, code, name = self.w, self.code, s["id"]
         match s["do"]:
             case "effect":
-                limit = self.limit_of(s)
-                if s.get("earlier"):
-                    step = w.run(name, code.request, w.key, name, limit=limit, **options_of(s))
-                else:
-                    step = w.options(limit=limit, rejects=[Declined], **options_of(s)).step(
-                        name, code.request, w.key, name, declines="rejects" in s)
+                step = w.options(limit=self.limit_of(s), rejects=[Declined], **options_of(s)).step(
+                    name, code.request, w.key, name, declines="rejects" in s)
             case "call" | "send":
                 post = w.call if s["do"] == "call" else w.send
                 step = post(code.ledger, "ledger", code.ledger.add, f"{w.key} {name}", s["handler"])
@@ -286,8 +282,6 @@ class Run:
         register = step.cleanup if undo["cleanup"] else step.undo
         if "handler" in undo:
             register(code.ledger, "ledger", code.ledger.add, f"{run} {name}", undo["handler"])
-        elif undo["earlier"]:
-            register(code.request, run, name, **options_of(undo))
         else:
             step.undo_options(**options_of(undo))
             register(code.request, run, step=name)

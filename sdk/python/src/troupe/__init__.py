@@ -10,7 +10,6 @@ from ._definitions.tables import Table
 from ._definitions.workflows import RunStatus, WorkflowType
 from ._errors import (Cancelled, DefinitionError, Error, Reject, Retry, RunCancelled, StepFailed,
                       StepTimeout, StepUncertain)
-from ._pickles import add_former_names as _add_former_names
 from ._values.codecs import Exact, Retired
 from ._workflow.attempts import Attempt, attempt
 from ._workflow.context import RunRef, Steps, Workflow, current_workflow
@@ -25,5 +24,3 @@ __all__ = [
     "StepTimeout", "StepUncertain", "Steps", "Table", "Winner", "Workflow", "WorkflowType", "api",
     "attempt", "current_workflow", "internal", "query", "response",
 ]
-
-_add_former_names(__name__)

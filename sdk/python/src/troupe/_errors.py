@@ -161,11 +161,6 @@ def needs_live_runs(feature: str) -> RuntimeError:
                         "raise the version, and test w.version for earlier runs")
 
 
-def needs_level(feature: str, level: int) -> RuntimeError:
-    return RuntimeError(f"{feature} needs feature level {level}; upgrade every node, then run "
-                        "troupectl finish-upgrade")
-
-
 @functools.lru_cache(maxsize=1024)
 def warn_once(workflow: str, problem: str) -> None:
     log.warning("in the workflow %s, %s", workflow, problem)

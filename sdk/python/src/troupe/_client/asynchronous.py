@@ -19,7 +19,7 @@ from .. import _tracing
 from .._definitions.actors import ActorType, type_of
 from .._definitions.context import Context, checked_key
 from .._definitions.workflows import RunStatus, WorkflowType
-from .._errors import Error, needs_level
+from .._errors import Error
 from .._network.access import Token
 from .._network.connection import (EXACT_JSON, NETWORK_SECONDS, Access, Connection, Reply,
                                    TokenFunctionFailed, is_transient)
@@ -434,14 +434,7 @@ class AsyncRun(Generic[P, R]):
 
     async def _start(self, suffix: str, message: dict[str, Any]) -> bool | None:
         name = ("start-again" if self._reuses_key else "start") + suffix
-        try:
-            reply = await self._ref._post(name, message)
-        except Error as error:
-            if f"'{name}' is unknown" not in error.message:  # As an earlier release responds.
-                raise
-            advice = (needs_level("reuse_key", 6) if self._reuses_key
-                      else needs_level("start_and_signal", 5))
-            raise Error(error.code, f"{error.message}; {advice}") from None
+        reply = await self._ref._post(name, message)
         self._start_cursor = reply.cursor
         if not self._reuses_key:
             return None
@@ -474,7 +467,7 @@ class AsyncRun(Generic[P, R]):
     async def start_and_signal(self, signal: object, /,
                                *args: P.args, **kwargs: P.kwargs) -> bool | None:
         """Starts the run unless it exists, and signals it, both or neither. An unfinished run
-        keeps its input. It returns the same as `start`. Needs feature level 5.
+        keeps its input. It returns the same as `start`.
 
             await cart.start_and_signal(Add("nut"), customer="ann")
         """

@@ -261,7 +261,7 @@ def _is_result(line: object, count: int) -> bool:
 
 
 def _rejects_route(error: Error) -> bool:
-    """An older node does, and so may a proxy."""
+    """A proxy may, or may change the request so that a node does."""
     if error._is_from_node:
         return error._status in (404, 405, 431)
     return error._status == 501 or 300 <= error._status < 500 and error._status not in (408, 429)

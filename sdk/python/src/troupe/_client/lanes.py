@@ -73,7 +73,7 @@ class Lanes:
 
 def could_run(positions: Sequence[int], stale: Mapping[str, Any]) -> bool:
     """Whether an earlier attempt could run with the `positions` that have got a `stale` result."""
-    if (stale.get("body") or {}).get("has_position") is False:  # An older node does not say.
+    if (stale.get("body") or {}).get("has_position") is False:
         return False
     shard, count, _ = stale["position"]
     return bool(positions[shard]) if len(positions) == count else any(positions)

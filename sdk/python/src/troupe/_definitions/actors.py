@@ -11,7 +11,6 @@ import pydantic
 
 from .._errors import DefinitionError, misdeclared
 from .._lazy import lazy
-from .._values import retired as _retired
 from .._values.codecs import (REQUIRED, VOID, ZERO, Codec, Field, Mismatch, Record, Types,
                               check_name, constructor_of, fields_of, hints_of, milliseconds)
 from .rows import Rows
@@ -182,12 +181,10 @@ class ActorType:
         return self._state_in(self._known.validating)
 
     @lazy
-    def _state_with_retired(self) -> dict[bool, Record]:
-        """By whether their values are known. Empty if the state has no retired field."""
-        read = self._state_in(known := Types(retired="read"))
-        if not known.has_retired:
-            return {}
-        return {True: read, False: self._state_in(Types(retired="unknown"))}
+    def _state_with_retired(self) -> Record | None:
+        """None if the state has no retired field."""
+        record = self._state_in(known := Types(reads_retired=True))
+        return record if known.has_retired else None
 
     def _state_in(self, known: Types) -> Record:
         try:
@@ -257,10 +254,9 @@ class ActorType:
         """Only `migrate` sees retired fields, so no handler depends on being the first."""
         assert self.migrate
         state = turn.get("state_with_retired", turn["state"])
-        record = self._state_with_retired.get("state_with_retired" in turn)
+        record = self._state_with_retired
         values = record.decode(record.with_defaults(state)) if record else self.state.decode(state)
         old = self._construct(self._with_tables(values, rows))
-        _retired.guard(old, values)
         self.migrate(old, context, turn["state_version"])
         if not record:
             return old

@@ -1,6 +1,5 @@
 """The declarations of one app, and the registration that follows from them."""
 
-import copy
 from collections.abc import Callable
 from datetime import timedelta
 from typing import Any
@@ -47,22 +46,6 @@ class AppDefinition:
                 "idempotency_key_ttl_ms": self._key_ttl_ms,
                 "workflow_retention_ms": self._retention_ms,
                 **({"json_schemas": json_schemas} if json_schemas else {})}
-
-    def _earlier_schema(self) -> dict[str, Any]:
-        """As `schema`, for an app that an earlier release has registered with a frozen default."""
-        schema = copy.deepcopy(self.schema())
-        places = [(struct_name(cls), schema["structs"][struct_name(cls)], record)
-                  for cls, record in self._known.structs.items()]
-        for name, declared in self._types.items():
-            actor = schema["actors"][name]
-            places.append((name, actor["fields"], declared.state))
-            places += [(f"{name}.{each.name}", actor["handlers"][each.name]["params"], each.params)
-                       for each in declared.handlers.values()]
-        for place, fields, record in places:
-            fields.update(record.earlier_fields)
-            for name in record.earlier_fields:
-                schema.get("json_schemas", {}).pop(f"{place}/{name}", None)
-        return schema
 
     def _add(self, declared: ActorType, source: object) -> None:
         adopt_settings()  # The worker may start on another thread.

@@ -176,7 +176,7 @@ class Context:
     def start_again(self, workflow: WorkflowType[P, Any], key: str, /,
                     *args: P.args, **kwargs: P.kwargs) -> Message:
         """Like `start` with a client's option `reuse_key`: it replaces a run that has ended. Use
-        it for a key that recurs, such as that of a nightly job. Needs feature level 7."""
+        it for a key that recurs, such as that of a nightly job."""
         return Message(self._send(workflow.name, key, "start-again", workflow._input(args, kwargs)))
 
     def signal(self, workflow: WorkflowType[..., Any], key: str, signal: object) -> Message:

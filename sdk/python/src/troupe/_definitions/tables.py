@@ -34,7 +34,7 @@ class TableType:
         if row is VOID:
             raise DefinitionError(f"{name}: only a result can have the type None")
         self.schema = {"key": key.type, "value": row.type}
-        self.decode = Types(retired="read").codec(value).decode
+        self.decode = Types(reads_retired=True).codec(value).decode
         self.detached: Table[Any, Any] = Table(self, None)
         self._check_key = key.encode
         self._encode = row.encode

@@ -39,9 +39,9 @@ def authority_path(access: Access) -> str | os.PathLike[str] | None:
 
 
 def trusting(content: bytes) -> ssl.SSLContext:
-    """Of a CA file, whose comments may have any encoding."""
+    """Of a CA file."""
     blocks = re.findall(r"-----BEGIN CERTIFICATE-----[\s\w+/=]*-----END CERTIFICATE-----",
-                        decode(content, "replace"), re.ASCII)
+                        decode(content), re.ASCII)
     if not blocks:
         raise ValueError("contains no PEM certificate")
     context = ssl.create_default_context(cadata=re.sub("\r\n?", "\n", "\n".join(blocks)))
@@ -62,7 +62,7 @@ def endpoints_of(access: Access) -> list[str]:
 
 
 def _base_url(endpoint: str, default_scheme: str) -> str:
-    # Released versions send an account in a URL as Basic authentication.
+    # An account in a URL is sent as Basic authentication.
     account = found[1] if (found := re.match("(?i)https?://([^/?#]*@)", endpoint)) else ""
     endpoint = endpoint.replace(account, "", 1)
     try:
@@ -143,8 +143,5 @@ class Credentials:
             return self._token
         return self._token_file.reread() if was_rejected else self._token_file.current()
 
-    def passwords(self) -> list[str]:
-        """To try in turn. Earlier releases stored a variable with its line ending."""
-        if self._password_file:
-            return [self._password_file.reread()]
-        return list(dict.fromkeys([plain(self._password), self._password]))
+    def password(self) -> str:
+        return self._password_file.reread() if self._password_file else plain(self._password)

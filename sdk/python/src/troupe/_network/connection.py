@@ -205,22 +205,19 @@ class Connection:
         return await _threads.run_blocking(function)
 
     async def _sign_in(self, endpoint: str) -> str:
-        passwords = self._credentials.passwords()
-        while True:
-            form = URL.build(query={"username": self._credentials.user,
-                                    "password": passwords.pop(0)})
-            try:
-                reply = await self._send(
-                    endpoint, "POST", "/nacos/v1/auth/login", form.raw_query_string.encode(),
-                    _SIGN_IN_SECONDS, "", {"Content-Type": "application/x-www-form-urlencoded"})
-                return str(reply.body["accessToken"])
-            except Error as error:
-                if error.code == "outcome_unknown":  # The caller's request was not sent.
-                    raise Error("unreachable", error.message, retriable=True) from None
-                # This route rejects a password in plain text, as Nacos does.
-                error._is_from_node = error._is_from_node or error._status == 403
-                if error.code != "forbidden" or not passwords:
-                    raise
+        form = URL.build(query={"username": self._credentials.user,
+                                "password": self._credentials.password()})
+        try:
+            reply = await self._send(
+                endpoint, "POST", "/nacos/v1/auth/login", form.raw_query_string.encode(),
+                _SIGN_IN_SECONDS, "", {"Content-Type": "application/x-www-form-urlencoded"})
+        except Error as error:
+            if error.code == "outcome_unknown":  # The caller's request was not sent.
+                raise Error("unreachable", error.message, retriable=True) from None
+            # This route rejects a password in plain text, as Nacos does.
+            error._is_from_node = error._is_from_node or error._status == 403
+            raise
+        return str(reply.body["accessToken"])
 
     async def _send(self, endpoint: str, method: str, path: str, body: bytes | None,
                     seconds: float, token: str, extra: Mapping[str, str] | None,

@@ -1,5 +1,6 @@
 """Decodes variables and files as troupectl does, and rereads files that may be replaced."""
 
+import contextlib
 import os
 import re
 import time
@@ -16,28 +17,17 @@ def plain(value: str) -> str:
     return value.removeprefix("\ufeff").rstrip("\r\n")
 
 
-def decode(content: bytes, errors: str = "strict") -> str:
-    """UTF-8 or UTF-16. Without a byte order mark, the zero byte of ASCII shows the latter."""
-    encoding = "utf-8"
-    if content.startswith((b"\xff\xfe", b"\xfe\xff")):
-        encoding = "utf-16-le" if content[0] == 0xFF else "utf-16-be"
-    elif content and len(content) % 2 == 0:
-        if content.endswith((b"\n\0", b"\0\n")):
-            encoding = "utf-16-be" if content[-1] else "utf-16-le"
-        elif bool(content[0]) != bool(content[1]):
-            encoding = "utf-16-le" if content[0] else "utf-16-be"
-    return content.decode(encoding, errors).removeprefix("\ufeff")
+def decode(content: bytes) -> str:
+    """UTF-8, with or without a byte order mark. An error repeats none of it."""
+    if b"\0" not in content:  # Valid, but only ASCII in a wider encoding has it.
+        with contextlib.suppress(UnicodeError):
+            return content.decode("utf-8-sig")
+    raise ValueError("is not UTF-8 text; save it as UTF-8")
 
 
 def first_line(content: bytes) -> str:
-    """Of a secret's file. An error repeats none of it."""
-    try:
-        text = decode(content)
-    except UnicodeError:
-        text = "\0"
-    if "\0" in text:
-        raise ValueError("is not text; save it as UTF-8")
-    if line := re.split("[\r\n]", text, maxsplit=1)[0]:
+    """Of a secret's file."""
+    if line := re.split("[\r\n]", decode(content), maxsplit=1)[0]:
         return line
     raise ValueError("the first line is empty")
 

@@ -32,7 +32,6 @@ from .. import _forks
 from .._errors import DefinitionError, log, misdeclared
 from .._errors import Mismatch as Mismatch
 from .._lazy import lazy
-from . import retired as _retired
 from . import unset as _unset
 from . import unstored as _unstored
 from .defaults import reads_changing_source, repeats_its_value
@@ -240,7 +239,7 @@ _SIMPLE: dict[Any, Codec] = {
     type(None): VOID,
     bool: Codec("bool", _instance(bool, "a bool"), same),
     int: Codec("int64", _integer, int),
-    # Earlier releases give clients a number that is not finite as null.
+    # Earlier releases wrote a number that is not finite as null, also into journals.
     float: Codec("double", _double, lambda value: math.nan if value is None else float(value)),
     str: Codec("string", text, same),
     bytes: Codec("bytes", _bytes, base64.b64decode),
@@ -280,12 +279,11 @@ def _warning_once(usual: Codec, kind: str, place: str) -> Codec:
     return usual._replace(encode=encode)
 
 
-def _whole_time(usual: Codec, kind: type, writes_text: bool) -> Codec:
-    """For a step's result, where a time or duration may also be ISO 8601, which loses nothing."""
+def _whole_time(usual: Codec, kind: type) -> Codec:
+    """For a step's result, which is ISO 8601 and loses nothing. Journals also have numbers."""
     form = ExactForm(kind)
     check = _instance(kind, f"a {kind.__name__}")
-    return Codec(usual.type,
-                 (lambda value: form.dump(check(value))) if writes_text else usual.encode,
+    return Codec(usual.type, lambda value: form.dump(check(value)),
                  lambda given: form.load(given) if isinstance(given, str) else usual.decode(given))
 
 
@@ -505,8 +503,8 @@ class Record:
         self.schema: dict[str, Any] = {}
         self.json_schemas: dict[str, Any] = {}
         self._defaults: dict[str, Any] = {}
-        # Generated fields that earlier releases took for constant, as they registered them.
-        self.earlier_fields: dict[str, Any] = {}
+        # Generated fields that earlier releases took for constant, and left out of journals.
+        self.earlier_fields: set[str] = set()
         self._generated: list[tuple[str, Callable[[], Any]]] = []
         self._encoders: list[tuple[str, Callable[[Any], Any]]] = []
         self._decoders: list[tuple[str, Callable[[Any], Any]]] = []
@@ -534,7 +532,7 @@ class Record:
             if known.is_registered and (
                     not repeats or known.unfreezes(field.hint, field.factory, codec)):
                 if repeats:
-                    self.earlier_fields[field.name] = described
+                    self.earlier_fields.add(field.name)
                 codec, described = known.generated(field.hint)
                 self.schema[field.name] = described
                 self._generated.append((field.name, field.factory))
@@ -546,11 +544,10 @@ class Record:
             if "required" in described:
                 raise DefinitionError("a retired field needs a default")
             described["retired"] = known.has_retired = True
-            if known.retired != "dropped":
+            if known.reads_retired:
                 self._defaults[field.name] = (described["default"] if "default" in described
                                               else known.zero(codec.type))
-                self._decoders.append((field.name, codec.decode if known.retired == "read"
-                                       else lambda _: _retired.Unknown(field.name)))
+                self._decoders.append((field.name, codec.decode))
         else:
             self._encoders.append((field.name, codec.encode))
             self._decoders.append((field.name, codec.decode))
@@ -608,14 +605,14 @@ class Types:
                  is_registered: bool = True, has_exact_forms: bool = True,
                  mark_unset: _unset.Marker = _unset.omit_defaults,
                  is_message: bool = False, is_strict: bool = False, narrows: bool = False,
-                 retired: Literal["dropped", "read", "unknown"] = "dropped") -> None:
+                 reads_retired: bool = False) -> None:
         """`is_one_way`: the encoded values need not come back equal, and have all their fields.
         `is_registered`: the types are part of an app's schema, with their constant defaults.
         `is_strict`: decoding fails where it would drop a field or change a value.
         `narrows`: encoding keeps only what the hint's usual form holds, such as a base's fields.
-        `retired`: what decoding does with retired fields."""
+        `reads_retired`: decoding keeps retired fields."""
         self.is_registered = is_registered
-        self.retired = retired
+        self.reads_retired = reads_retired
         self.has_retired = False
         self._structs: dict[type, Record] = {}
         self._codecs: dict[type, Codec] = {}
@@ -663,11 +660,6 @@ class Types:
     def structs(self) -> dict[type, Record]:
         """A copy, because another thread may add one."""
         return self._structs.copy()
-
-    @property
-    def has_unset_fields(self) -> bool:
-        return any(issubclass(cls, pydantic.BaseModel) and record.with_defaults({})
-                   for cls, record in self.structs.items())
 
     def unfreezes(self, hint: Any, factory: Callable[[], Any], usual: Codec) -> bool:
         """Whether a default is generated although it repeats its value. An earlier release may have
@@ -757,7 +749,7 @@ class Types:
             if self._is_strict and codec not in (JSON, VOID):
                 codec = _strict(codec)
             if hint in (datetime, timedelta) and not (self.is_registered or self._is_one_way):
-                codec = _whole_time(codec, hint, writes_text=not self._narrows)
+                codec = _whole_time(codec, hint)
             return codec
         if hint in (UUID, Decimal, date):
             return _as_text(hint)
@@ -814,9 +806,7 @@ class Types:
             if self._is_strict and (lost := encoded.keys() - {*record.schema, _unset.LISTED}):
                 raise Mismatch(f"is no longer a field of {cls.__name__}", min(lost))
             whole = record.with_defaults(encoded) if self.is_registered else encoded
-            value = construct(values := record.decode(whole))
-            if self.retired == "unknown":
-                _retired.guard(value, values)
+            value = construct(record.decode(whole))
             if is_model and (len(whole) > len(encoded) or _unset.LISTED in encoded):
                 value.__pydantic_fields_set__.difference_update(
                     whole.keys() - encoded.keys(), encoded.get(_unset.LISTED, ()))
@@ -845,10 +835,9 @@ class Types:
 
 
 @functools.lru_cache(maxsize=1024)
-def codec_of(hint: Any, is_strict: bool = False, narrows: bool = True) -> Codec:
+def codec_of(hint: Any, is_strict: bool = False) -> Codec:
     """For a step's result, which is no part of an app's schema."""
-    return Types(is_registered=False, mark_unset=_unset.list_names, is_strict=is_strict,
-                 narrows=narrows).codec(hint)
+    return Types(is_registered=False, mark_unset=_unset.list_names, is_strict=is_strict).codec(hint)
 
 
 @functools.lru_cache(maxsize=1024)
@@ -869,19 +858,3 @@ def encode_untyped(value: Any, is_sent: bool = False) -> Any:
     if isinstance(value, dict):
         return {str(key): encode_untyped(each, is_sent) for key, each in value.items()}
     return _codec_of_class(value.__class__, is_sent).encode(value)
-
-
-def upgrade_untyped(model: Any, encoded: Any) -> Any:
-    """Like `Record.upgrade`, for the result of `encode_untyped` on a value like `model`."""
-    if isinstance(model, (list, tuple)):
-        return [upgrade_untyped(*pair) for pair in zip(model, encoded, strict=True)]
-    if isinstance(model, (set, frozenset)):
-        return sorted((upgrade_untyped(*pair) for pair in zip(model, encoded, strict=True)),
-                      key=repr)
-    if isinstance(model, dict):
-        models = {str(key): each for key, each in model.items()}
-        return {key: upgrade_untyped(models[key], each) for key, each in encoded.items()}
-    if is_struct(model.__class__):
-        codec = _codec_of_class(model.__class__)
-        return codec.encode(codec.decode(encoded))
-    return encoded

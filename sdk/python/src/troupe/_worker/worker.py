@@ -11,6 +11,7 @@ import concurrent.futures
 import contextlib
 import os
 import pathlib
+import re
 import socket
 import threading
 from collections import deque
@@ -57,6 +58,9 @@ _PROXY_FAILURES_MIN = 3  # Before a warning, because a proxy's next node may wor
 # Every node would say the same.
 _VERDICTS = ("invalid_argument", "refused", "superseded", "too_large")
 _RETIRING = ("in C++, with TROUPE_RETIRED_FIELDS", "with Annotated[T, troupe.Retired]")
+_TOO_OLD = ("this SDK needs a cluster of 0.6.0 or later whose upgrade is finished; upgrade every "
+            "node, then run troupectl finish-upgrade")
+_UNKNOWN_TO_OLD_NODES = re.compile(r"\b(json_schemas|live_runs|tables): is unknown")
 # After a response, quick handlers get this long to finish, so that one request can return their
 # results and ask for more.
 _GATHER_SECONDS = 0.002
@@ -372,6 +376,9 @@ class Worker:
 
     def _turn_of(self, given: dict[str, Any], request: _Request) -> Turn | RunTurn:
         if "run" in given:
+            first = (given["run"].get("records") or [{}])[0]
+            if first.get("kind") == "start" and first.get("level", 0) < SDK_LEVEL:
+                raise _refusal(_TOO_OLD)
             return RunTurn(given, request.began, self.clock())
         given["has_live_runs"] = self._has_live_runs
         return Turn(self._app, given, self._reads.for_turn(given))
@@ -437,33 +444,21 @@ class Worker:
         schema = {**self._schema, "previous": self._registration or None}
         if self._app._workflows:
             schema["live_runs"] = True
-        query = urlencode({"worker": self._name}) + ("&keep_runs=true" if self._keep_runs else "")
-        if "types" in self._hints:
-            query += "&filters_types=true"
-        first_error: Error | None = None
+        query = urlencode({"worker": self._name, "filters_types": "true"})
+        if self._keep_runs:
+            query += "&keep_runs=true"
         while True:
             try:
                 response = await send("PUT", f"?{query}", to_json(schema), 14 if is_first else 1,
                                       "registration")
                 break
             except Error as error:
-                # A node of an earlier release rejects both. The first only serves OpenAPI.
-                if (error._status in (400, 413) and schema.pop("json_schemas", None)
-                        or error.message.startswith("live_runs: is unknown")
-                        and schema.pop("live_runs", None)):
-                    continue
-                if first_error or error.code not in _VERDICTS:
-                    raise (first_error or error) if error.code in _VERDICTS else error
-                first_error, earlier = error, self._app._earlier_schema()
-                if earlier == self._schema:
-                    raise
-                schema |= earlier
-        if first_error:
-            log.warning("a generated default stays frozen, as an earlier SDK registered it; "
-                        "replace that field with a new one: %s", first_error.message)
-        if "types" in self._hints and not response.get("filters_types"):
-            raise _refusal("types needs feature level 5. Upgrade every node, then run "
-                           "troupectl finish-upgrade")
+                if _UNKNOWN_TO_OLD_NODES.search(error.message):
+                    raise _refusal(_TOO_OLD) from None
+                if not (error._status == 413 and schema.pop("json_schemas", None)):
+                    raise  # Otherwise it may fit without that member, which only serves OpenAPI.
+        if not response.get("filters_types"):
+            raise _refusal(_TOO_OLD)
         self._has_live_runs = bool(response.get("live_runs"))
         if is_first and not self._has_live_runs:
             self._check_released_engine()
@@ -472,9 +467,6 @@ class Worker:
         self._registration = response["registration"]
         if "warning" in response:
             log.warning("%s", response["warning"])
-        if is_first and not response.get("exact_json") and self._app._known.has_unset_fields:
-            log.warning("until the cluster has feature level 4, all fields of a model count as set,"
-                        " so a partial update with exclude_unset overwrites the others")
         if is_first:
             log.info("serving version %d of %s through %s", self._app.version, self._app.name,
                      request.endpoint)
@@ -489,7 +481,7 @@ class Worker:
     def _check_released_engine(self) -> None:
         workflows = self._app._workflows.values()
         cause = (f"version {self._app.version} of {self._app.name} uses the earlier workflow "
-                 "engine; at feature level 4, raising the version changes that")
+                 "engine; raising the version changes that")
         options = [f'cancellation="{each._cancellation}" of {each.name}' for each in workflows
                    if each._cancellation in ("stop", "strict")] + ["keep_runs"] * self._keep_runs
         if options:
@@ -512,9 +504,6 @@ class Worker:
             log.error("the app was removed, and this worker stays idle: %s", error.message)
             self._is_removed = True
             return
-        elif code == "invalid_argument" and ".tables: is unknown" in error.message:
-            raise Error("refused", f"{request.endpoint} runs an earlier release, and tables need "
-                        "feature level 4. Upgrade every node, then run troupectl finish-upgrade")
         elif code in _VERDICTS:
             raise Error(code, error.message.replace(*_RETIRING))
         elif code not in ("", "internal") and not is_transient(error) and not self._registration:

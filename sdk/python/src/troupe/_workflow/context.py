@@ -5,22 +5,22 @@ from collections.abc import Awaitable, Callable, Sequence
 from contextlib import AbstractContextManager
 from contextvars import ContextVar
 from datetime import datetime, timedelta
-from typing import Any, Concatenate, Generic, NoReturn, ParamSpec, Protocol, TypeVar, overload
+from typing import (TYPE_CHECKING, Any, Concatenate, Generic, NoReturn, ParamSpec, Protocol,
+                    TypeVar, overload)
 
 from pydantic_core import to_json
-from typing_extensions import TypeVarTuple, Unpack
+from typing_extensions import Unpack
 
 from .._definitions.context import Context, checked_key
 from .._definitions.workflows import RunStatus, WorkflowType
 from .._values.codecs import VOID, Codec, from_time_ms, text
-from .effects import Effect, RetryOptions, StepOptions
+from .effects import Effect, StepOptions
 from .steps import DETACH, RUN_RESULT, Command, FunctionStep, Step, Winner, checked_workflow
 
 A = TypeVar("A")
 P = ParamSpec("P")
 R = TypeVar("R")
 S = TypeVar("S", bound=Step[Any])
-Ts = TypeVarTuple("Ts")
 _PROGRESS_BYTES_MAX = 16 << 10
 
 
@@ -149,20 +149,11 @@ class Workflow(Steps):
         """Logs the message, but not again in a replay."""
         self._engine.log(message, args)
 
-    @overload
-    def run(self, name: str, function: Callable[[Unpack[Ts]], Awaitable[R]], /, *args: Unpack[Ts],
-            **options: Unpack[RetryOptions]) -> Step[R]: ...
-
-    @overload
-    def run(self, name: str, function: Callable[[Unpack[Ts]], R], /, *args: Unpack[Ts],
-            **options: Unpack[RetryOptions]) -> Step[R]: ...
-
-    def run(self, name: str, function: Callable[[Unpack[Ts]], Any], /, *args: Unpack[Ts],
-            **options: Unpack[RetryOptions]) -> Step[Any]:
-        """The earlier form of `step`. Its keywords are options, and each attempt gets a copy of
-        the workflow's variables that the function uses."""
-        from .frozen.effects import CopyingEffect
-        return self._engine.effect(text(name), CopyingEffect.of_run(function, args, options))
+    if not TYPE_CHECKING:  # So that a type checker reports the call, too.
+        def run(self, *_: object, **__: object) -> NoReturn:
+            """@private"""
+            raise TypeError("w.run was removed; write w.step(name, function, *args), or "
+                            "w.options(...).step(...), as the changelog describes")
 
     @overload
     def call(self, actor: type[A], key: str,

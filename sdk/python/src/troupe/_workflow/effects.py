@@ -6,7 +6,7 @@ import types
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from datetime import timedelta
-from typing import Any, ClassVar
+from typing import Any
 
 from typing_extensions import Self, TypedDict
 
@@ -49,7 +49,7 @@ class Limit:
             raise ValueError(f"per must be a timedelta from 1 ms to 31 days, not {self.per!r}")
 
 
-class RetryOptions(TypedDict, total=False):
+class StepOptions(TypedDict, total=False):
     retries: int | None
     retry_delay_min: timedelta
     retry_delay_max: timedelta
@@ -57,17 +57,13 @@ class RetryOptions(TypedDict, total=False):
     timeout: timedelta | None
     at_most_once: bool
     limit: Limit | None
-
-
-class StepOptions(RetryOptions, total=False):
     rejects: Classes
 
 
 @dataclass
 class Effect:
-    """The arguments of `Workflow.step`. A subclass in `frozen` has the rules of `Workflow.run`."""
+    """The arguments of `Workflow.step`."""
 
-    is_ordinary: ClassVar[bool] = True
     function: Callable[..., Any]
     args: tuple[Any, ...]
     kwargs: dict[str, Any]
@@ -99,7 +95,6 @@ class Effect:
         if made.retries is not None and (type(made.retries) is not int or made.retries < 0):
             raise ValueError(f"retries must be None or an integer from 0, not {made.retries!r}")
         made.rejects = rejects.checked(made.rejects)
-        made.at_most_once = made.at_most_once or made.retries == 0
         made._check_options()
         return made
 
@@ -128,6 +123,10 @@ class Effect:
         return arguments.digest([list(map(arguments.canonical, self.args)), named])
 
     @property
+    def is_at_most_once(self) -> bool:
+        return bool(self.at_most_once) or self.retries == 0
+
+    @property
     def has_rate(self) -> bool:
         return self.limit is not None and self.limit.per is not None
 
@@ -144,27 +143,15 @@ class Effect:
         args, kwargs = self.copies()
         return replace(self, args=args, kwargs=kwargs, copies=None)
 
-    def watch_copies(self) -> Callable[[Any], str] | None:
-        """Call the returned function with the result, to learn of a change that was lost."""
-        return None
-
     def result(self, is_strict: bool = False) -> Codec:
         try:
-            return self._result(is_strict)
+            return results.codec_for(results.hint_of(self.target), is_strict)
         except DefinitionError as error:
             named = self.target if hasattr(self.target, "__qualname__") else type(self.target)
             raise misdeclared(named, f"result: {error}") from None
 
-    def _result(self, is_strict: bool) -> Codec:
-        if (hint := results.hint_of(self.target)) is Any:
-            return results.PLAIN
-        return results.codec_for(hint, is_strict, must_be_equal=True)
-
     def is_rejection(self, error: BaseException | None) -> bool:
         return isinstance(error, (Reject, *self.rejects)) and not isinstance(error, Retry)
-
-    def describe_rejection(self, error: BaseException) -> dict[str, Any]:
-        return rejects.describe(error, self.rejects)
 
     def mismatch(self) -> str:
         """Why the function cannot take the arguments; empty if it can, or if that is unknown."""
@@ -184,12 +171,11 @@ class Effect:
 
     def is_exhausted(self, attempts: int) -> bool:
         """Whether no attempt may follow these, however they have ended."""
-        return self.is_ordinary and self.retries is not None and attempts > self.retries
+        return self.retries is not None and attempts > self.retries
 
     def is_at_limit(self, attempts: int, age: timedelta = timedelta(0)) -> bool:
         """Whether its retries have reached a limit that the program has set."""
-        return (self.retries is not None and attempts > self.retries
-                or _RETRY_PERIOD != self.retry_period <= age)
+        return self.is_exhausted(attempts) or _RETRY_PERIOD != self.retry_period <= age
 
     def has_retry(self, attempts: int, age: timedelta) -> bool:
         return age < self.retry_period and (self.retries is None or attempts <= self.retries)

@@ -1,6 +1,7 @@
 """How a step's result is stored: by its function's return hint, or else as plain JSON."""
 
 import functools
+import importlib
 import inspect
 from collections.abc import Awaitable, Callable, Coroutine
 from types import FunctionType, MethodType
@@ -10,31 +11,48 @@ from weakref import WeakKeyDictionary
 from pydantic_core import from_json, to_json
 
 from .._errors import Mismatch
-from .._values.codecs import Codec, Exact, codec_of, is_struct, return_hint
+from .._values.codecs import (Codec, Exact, codec_of, each_element, each_member, is_struct,
+                              return_hint)
 from .._values.exact import is_same
 
-# Marks a value that `w.run` has stored with the name of its class, for want of a hint.
-CLASS_TAG = "$troupe.class"
+# SDKs up to 0.6.0 could record a result without a hint as {_CLASS_TAG: "module:name", "value": …}.
+_CLASS_TAG = "$troupe.class"
 IGNORED = Codec("json", lambda _: None, lambda _: None)
 _hints: WeakKeyDictionary[FunctionType, Any] = WeakKeyDictionary()
 
 
-def has_tag(encoded: Any) -> bool:
-    return isinstance(encoded, (dict, list)) and f'"{CLASS_TAG}":'.encode() in to_json(encoded)
+def _has_tag(encoded: Any) -> bool:
+    return isinstance(encoded, (dict, list)) and f'"{_CLASS_TAG}":'.encode() in to_json(encoded)
 
 
-def without_reserved_key(encoded: Any) -> Any:
+def _without_reserved_key(encoded: Any) -> Any:
     """Data from outside must not be able to make a worker import a module."""
-    if has_tag(encoded):
-        raise Mismatch("is a reserved key", CLASS_TAG)
+    if _has_tag(encoded):
+        raise Mismatch("is a reserved key", _CLASS_TAG)
     return encoded
 
 
 def _untagged(encoded: Any) -> Any:
     if isinstance(encoded, dict):
-        return (encoded["value"] if CLASS_TAG in encoded
+        return (encoded["value"] if _CLASS_TAG in encoded
                 else {name: _untagged(each) for name, each in encoded.items()})
     return list(map(_untagged, encoded)) if isinstance(encoded, list) else encoded
+
+
+def _by_tags(encoded: Any, is_strict: bool) -> Any:
+    """Gives each tagged part the class that it names."""
+    if isinstance(encoded, list):
+        return each_element(lambda each: _by_tags(each, is_strict), encoded)
+    if not isinstance(encoded, dict):
+        return encoded
+    if _CLASS_TAG not in encoded:
+        return each_member(lambda each: _by_tags(each, is_strict), encoded)
+    module, _, path = encoded[_CLASS_TAG].partition(":")
+    if module.startswith("troupe._"):  # Only the public name of such a class is stable.
+        module = "troupe"
+    cls = functools.reduce(getattr, path.split("."), importlib.import_module(module))
+    exact: Any = Annotated[cls, Exact]
+    return codec_of(exact, is_strict).decode(encoded["value"])
 
 
 def hint_of(function: Callable[..., Any]) -> Any:
@@ -56,30 +74,29 @@ def _resolve_hint(function: Callable[..., Any]) -> Any:
 
 
 @functools.lru_cache(maxsize=1024)
-def codec_for(hint: Any, is_strict: bool, must_be_equal: bool) -> Codec:
-    usual = codec_of(hint, is_strict, narrows=not must_be_equal)
+def codec_for(hint: Any, is_strict: bool) -> Codec:
+    usual = codec_of(hint, is_strict)
 
     def encode(value: Any) -> Any:
         if type(value) is hint and hint in (str, int, bool):  # It is its own JSON.
             return usual.encode(value)
-        encoded = without_reserved_key(usual.encode(value))
+        encoded = _without_reserved_key(usual.encode(value))
         if hint is Any:  # A member of an enum would pass for its value.
             encoded = from_json(to_json(encoded))
-        if must_be_equal and not is_same(value, usual.decode(encoded)):
+        if not is_same(value, usual.decode(encoded)):
             raise Mismatch(f"this {type(value).__name__} would not come back equal; give the "
                            "function a return hint that describes all of it")
         return encoded
 
     def decode(encoded: Any) -> Any:
+        if hint is Any and _has_tag(encoded):
+            return _by_tags(encoded, is_strict)
         try:
             return usual.decode(encoded)
         except Exception:
-            if not has_tag(encoded):
+            if not _has_tag(encoded):
                 raise
         exact: Any = Annotated[hint, Exact]  # The function has gained its hint since.
         return codec_of(exact, is_strict).decode(_untagged(encoded))
 
     return Codec(usual.type, encode, decode)
-
-
-PLAIN = codec_for(Any, is_strict=True, must_be_equal=True)

@@ -5,22 +5,20 @@ from collections.abc import Callable, Generator
 from datetime import timedelta
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar, overload
 
-from typing_extensions import NamedTuple, Self, TypeVarTuple, Unpack
+from typing_extensions import NamedTuple, Self, Unpack
 
 from .._definitions.actors import Catalog, Handler, target_of
 from .._definitions.context import Context, checked_key
 from .._definitions.workflows import WorkflowType
 from .._values.codecs import JSON, VOID, Codec
-from .effects import RetryOptions, StepOptions
+from .effects import StepOptions
 
 A = TypeVar("A")
 P = ParamSpec("P")
 T = TypeVar("T", covariant=True)
-Ts = TypeVarTuple("Ts")
 RUN_RESULT = "troupe_run_result"  # The name of a call that awaits another run.
 DETACH = "troupe_run_detach"  # Of a call that starts a run without a parent.
 UNDO_CHILD = "troupe_run_undo"  # Of a child's step that undoes a completed child.
-READING = "a query or the result of another run"
 
 
 class Command(NamedTuple):
@@ -78,13 +76,11 @@ class UndoRequest(NamedTuple):
     action: Any
     args: tuple[Any, ...]
     kwargs: Any
-    is_ordinary: bool  # Otherwise a function is treated as by `w.run`.
 
 
 class Step(abc.ABC, Generic[T]):
     """Work that has started. Await it for its result."""
 
-    _is_ordinary = False  # `w.step` has started it.
     _undo_options: StepOptions | None = None
 
     @abc.abstractmethod
@@ -99,14 +95,16 @@ class Step(abc.ABC, Generic[T]):
              /, *args: P.args, **kwargs: P.kwargs) -> Self: ...
 
     @overload
-    def undo(self, function: Callable[[Unpack[Ts]], object], /, *args: Unpack[Ts],
-             **options: Unpack[RetryOptions]) -> Self: ...
+    def undo(self, function: Callable[P, object], /,
+             *args: P.args, **kwargs: P.kwargs) -> Self: ...
 
-    def undo(self, action: Any, /, *args: Any, **kwargs: Any) -> Self:  # type: ignore[misc]
+    def undo(self, action: Any, /, *args: Any, **kwargs: Any) -> Self:
         """Registers a step that undoes this one if the run fails or is cancelled, unless this one
-        has failed. It takes the arguments of `w.call`, or those of `w.run` after the name."""
-        is_ordinary = self._is_ordinary or self._undo_options is not None
-        self._add_undo(UndoRequest("undo", action, args, kwargs, is_ordinary))
+        has failed. It takes the arguments of `w.call`, or those of `w.step` after the name.
+
+            room = await w.step("reserve", hotels.reserve, guest).undo(hotels.release, guest)
+        """
+        self._add_undo(UndoRequest("undo", action, args, kwargs))
         return self
 
     @overload
@@ -124,7 +122,7 @@ class Step(abc.ABC, Generic[T]):
 
             await w.step("lock", locks.take, name).cleanup(locks.release, name)
         """
-        self._add_undo(UndoRequest("cleanup", action, args, kwargs, is_ordinary=True))
+        self._add_undo(UndoRequest("cleanup", action, args, kwargs))
         return self
 
     def undo_options(self, **options: Unpack[StepOptions]) -> Self:
@@ -143,22 +141,6 @@ class FunctionStep(Step[T]):
     def cancel(self) -> None:
         """Ends its retries, and signals a running attempt. Awaiting it gives its real outcome.
         If it may have run and nothing reads its result, it is undone even if the run completes."""
-
-    @overload  # type: ignore[override]
-    def undo(self, actor: type[A], key: str, handler: Callable[Concatenate[A, Context, P], object],
-             /, *args: P.args, **kwargs: P.kwargs) -> Self: ...
-
-    @overload
-    def undo(self, function: Callable[P, object], /,
-             *args: P.args, **kwargs: P.kwargs) -> Self: ...
-
-    def undo(self, action: Any, /, *args: Any, **kwargs: Any) -> Self:
-        """Registers a step that undoes this one if the run fails or is cancelled, unless this one
-        has failed. It takes the arguments of `w.call`, or those of `w.step` after the name.
-
-            room = await w.step("reserve", hotels.reserve, guest).undo(hotels.release, guest)
-        """
-        return super().undo(action, *args, **kwargs)
 
 
 class Winner(NamedTuple, Generic[T]):

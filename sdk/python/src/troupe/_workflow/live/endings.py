@@ -24,7 +24,7 @@ class Endings:
 
     def note_error(self, error: BaseException, step: LiveStep[Any]) -> None:
         """A StepUncertain or a class in `rejects` can fail the run only if a step has raised it."""
-        if step._is_ordinary and not isinstance(error, StepFailed):
+        if step._is_from_w_step and not isinstance(error, StepFailed):
             self._raised[id(error)] = error, step
 
     def fails_run(self, error: BaseException, steps: int, has_stop_rule: bool,

@@ -16,19 +16,20 @@ from pydantic_core import to_json
 from typing_extensions import TypeVar
 
 from ... import _tracing
-from ..._errors import (Reject, Retry, _place, bounded, causes_of, describe, details, log,
-                        message_with_details, warn_once)
+from ..._errors import (Reject, Retry, bounded, causes_of, describe, details, log,
+                        message_with_details)
 from ..._lazy import lazy
 from ..._values.codecs import (Codec, Mismatch, encode_untyped, from_time_ms, is_replaying,
                                milliseconds)
 from ..._variables import await_through, copy_of_context
+from .. import rejects
 from ..arguments import digest
 from ..attempts import Attempt, Link
 from ..attempts import current as current_attempt
 from ..context import current as current_workflow
 from ..effects import LATENESS_MAX, Effect
 from .journal import NOT_BEGUN, TIMED_OUT, Entry, Journal
-from .records import is_ordinary
+from .records import is_positional
 from .repairs import causes
 
 _RESULT_BYTES_MAX = 1 << 20
@@ -70,7 +71,7 @@ def final_error(entry: Entry, plan: Plan, now_ms: int) -> str:
         return f"its retries were ended{entry.error and ' after: '}{entry.error}"
     if plan.effect.is_exhausted(entry.attempts):
         return "its worker was lost during its last attempt" if entry.is_lost else entry.error
-    if entry.is_lost and plan.effect.at_most_once:
+    if entry.is_lost and plan.effect.is_at_most_once:
         return "its worker was lost, and the step has at_most_once"
     key_life = plan.effect.retry_period + LATENESS_MAX
     if not entry.attempts or now_ms - entry.began_ms <= milliseconds(key_life):
@@ -128,7 +129,6 @@ class Execution(Link, Generic[R]):
         self.task: asyncio.Task[None] | None = None
         self._variables = plan.variables.copy().run(copy_of_context)
         self._pending: Awaitable[Any] | None = None
-        self._lost_change: Callable[[Any], str] | None = None
         self._span: _tracing.Span | None = None
 
     def __str__(self) -> str:
@@ -250,8 +250,7 @@ class Execution(Link, Generic[R]):
     def _call(self) -> Any:
         self.has_run_code = self._is_in_code = True
         plan = self.plan
-        effect = plan.effect.copied()
-        self._lost_change = self._watch_copies(effect)
+        effect = self._own_effect()
         traceparent = self.run.traceparent
         if not self.is_simulated and (tracer := _tracing.tracer()):
             workflow, key = self.run.address
@@ -269,11 +268,11 @@ class Execution(Link, Generic[R]):
             traceparent, plan.undone_key, undone_result, self))
         return effect.function(*effect.args, **effect.kwargs)
 
-    def _watch_copies(self, effect: Effect) -> Callable[[Any], str] | None:
-        return effect.watch_copies()
+    def _own_effect(self) -> Effect:
+        return self.plan.effect.copied()
 
-    def _report_lost_change(self, problem: str, result: Any) -> None:
-        warn_once(self.run.address[0], problem)
+    def _complete(self, value: Any, text: str) -> None:
+        self._end("completed", text=text)
 
     def _end_span(self, error: BaseException | str | None = None) -> None:
         if self._span:
@@ -291,12 +290,7 @@ class Execution(Link, Generic[R]):
             self._end_at_bug(f"the result of {self} does not fit: {error}")
         else:
             self._end_span()
-            self._end("completed", text=text.decode())
-            if self._lost_change and (name := self._lost_change(value)):
-                code = getattr(self.plan.effect.target, "__code__", None)
-                place = _place(code, code.co_firstlineno) if code else ""
-                self._report_lost_change(f"a step changes {name}, which the workflow does not see"
-                                         f"{place}; return the new value, or change a copy", value)
+            self._complete(value, text.decode())
 
     def _failed(self, error: BaseException) -> None:
         if self._was_cut_short():
@@ -324,8 +318,8 @@ class Execution(Link, Generic[R]):
         self._end_span("timeout")
         log.warning("attempt %d of %s was abandoned: %s", self.number, self, error)
         effect = self.plan.effect
-        if effect.at_most_once or self.entry.timeouts + 1 >= _TIMEOUTS_MAX:
-            self._give_up(error, effect.at_most_once or effect.is_at_limit(self.number))
+        if effect.is_at_most_once or self.entry.timeouts + 1 >= _TIMEOUTS_MAX:
+            self._give_up(error, effect.is_at_most_once or effect.is_at_limit(self.number))
         else:
             self._retry("timeout", error, timedelta(0))
         self.abort()
@@ -353,19 +347,17 @@ class Execution(Link, Generic[R]):
         self._report(record)
 
     def _reject(self, error: BaseException) -> None:
-        message, described = bounded(str(error)), self.plan.effect.describe_rejection(error)
+        described = rejects.describe(error, self.plan.effect.rejects)
         log.log(logging.WARNING if causes_of(error) else logging.INFO, "%s was rejected", self,
                 exc_info=error)
-        # An earlier SDK would give the details of a `w.run` step to the workflow.
-        if is_ordinary(self.entry.record):
-            message = message_with_details(error)
+        is_plain = is_positional(self.entry.record)
+        message = bounded(str(error)) if is_plain else message_with_details(error)
 
         def record(journal: Journal) -> None:
             if described:
                 journal.set_options(step=self.entry.number, rejection=described)
-            has_earlier = self.number > 1 or self.entry.ran_before
             journal.end(self.entry, "failed", self.run.now_ms(), error=message,
-                        **journal.from_level_5(may_have_run=has_earlier))
+                        may_have_run=self.number > 1 or self.entry.ran_before)
 
         self._report(record)
 

@@ -26,33 +26,30 @@ import sys
 import traceback
 import types
 from collections import defaultdict
-from collections.abc import Callable, Coroutine, Generator, Iterator, Sequence
+from collections.abc import Callable, Coroutine, Generator, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from datetime import datetime, timedelta
-from typing import TYPE_CHECKING, Any, NoReturn
+from typing import Any, NoReturn
 
 from ..._definitions.workflows import WorkflowType
 from ..._errors import (Cancelled, Reject, RunCancelled, bounded, describe, details, leaves,
-                        locate, log, needs_level, warn_once)
-from ..._lazy import lazy
+                        locate, log, warn_once)
 from ..._values.codecs import VOID, Codec, Mismatch
+from .. import results
 from ..attempts import current as current_attempt
 from ..context import Workflow
 from ..context import current as current_workflow
 from ..effects import Effect
-from ..steps import DETACH, READING, Command, Step, UndoRequest
+from ..steps import Command, Step, UndoRequest
 from . import records, repairs, undo, validation
 from .arrivals import Arrivals
 from .endings import DEADLINE_ADVICE, Endings
 from .executions import Execution, Plan, key_of, variables_for_attempts
 from .journal import Entry, Journal, Record, is_deadline, label, only_waits
-from .loop import ONLY_STEPS, Ended, RunLoop, Task, callers, is_shielded
+from .loop import ONLY_STEPS, Ended, RunLoop, Task, is_shielded
 from .records import check_of_arguments
 from .steps import CANCELLED, LiveStep, Watcher
 from .task_order import TaskOrder
-
-if TYPE_CHECKING:
-    from ..frozen.captures import Captures
 
 _CANCELLED_ERRORS_MAX = 100
 _LAST_ROUNDS_MAX = 100
@@ -80,7 +77,6 @@ class Function:
         self._arrivals = Arrivals(journal)
         self._endings = Endings()
         self._task_order = TaskOrder(journal)
-        self._task_creators: dict[types.CodeType, dict[str, Any]] = {}  # Only `w.run` reads them.
         self._equal_effects: dict[tuple[str, str], int] = defaultdict(int)  # By name and check.
         self._cancelling: list[Entry] = []  # Until all branches wait.
         self._given_up: list[LiveStep[Any]] = []  # Until the end has dealt with them.
@@ -125,9 +121,6 @@ class Function:
         rule = (self.workflow._cancellation if journal.is_new
                 else journal.options.get("cancellation"))
         rule = "strict" if journal.is_strict else rule  # Its parent may own it.
-        if rule == "strict" and not journal.has_level_7:
-            self._stick(str(needs_level('cancellation="strict"', 7)))
-            return
         self._stops, journal.is_strict = rule in ("stop", "strict"), rule == "strict"
         if self._read_input():
             if journal.is_new and self._stops:  # Only now, or a replay would skip the validation.
@@ -162,7 +155,7 @@ class Function:
             return False
         if self._journal.faulty and self._stick_at_faulty_step():
             return False
-        # Below level 6, a restart would forget a cancellation that was delivered at this point.
+        # `_is_cancelled_by_now` finds a cancellation during the cleanup steps.
         may_cancel = not self._is_cleaning_up
         arrival = self._arrivals.choose(may_cancel and self._stops,
                                         may_cancel and bool(self._interruptible))
@@ -379,8 +372,7 @@ class Function:
                     return end
                 undos, end = remaining, records.failure(CANCELLED)
             self._is_undoing |= bool(undos)
-            end, outcome = await undo.after_failure(self, undos, end, self._journal.is_strict)
-            return end | outcome if self._journal.has_level_7 else end
+            return await undo.after_failure(self, undos, end, self._journal.is_strict)
 
     def _is_exposed(self) -> bool:
         """Whether a cancellation undoes the function, which has returned or restarted. See "The
@@ -403,9 +395,7 @@ class Function:
     def _is_cancelled_by_now(self) -> bool:
         """Recorded cleanup steps must repeat, so the journal says after which one undoing began."""
         journal = self._journal
-        # Below level 6, a replay cannot tell that the run has completed already.
-        is_open = (journal.has_level_6 and not journal.has_ended
-                   and self._steps >= journal.recorded_steps)
+        is_open = not journal.has_ended and self._steps >= journal.recorded_steps
         if is_open and journal.is_cancel_requested and "undone_from" not in journal.options:
             journal.set_options(undone_from=self._steps)
         return journal.options.get("undone_from") == self._steps
@@ -422,10 +412,9 @@ class Function:
                 children.append(step._entry.number)
         if journal.is_strict and any(not journal.entries[each].result for each in children):
             self.stop_waiting_for_permits()  # A child may take long to undo itself.
-        if journal.has_level_6 and not journal.has_ended:
+        if not journal.has_ended:
             for record in records.undoing(error, children):
-                journal.write(record | {"level": records.SDK_LEVEL} if journal.has_level_7
-                              else record)
+                journal.write(record)
 
     def _name_if_dropped(self, step: LiveStep[Any]) -> None:
         """If no undo step begins, `retry` must also repeat the effects that were stopped."""
@@ -478,10 +467,10 @@ class Function:
         if self.end is None:
             self.end = end
             if end.get("phase") in ("stuck", "failed"):
-                end |= self._journal.from_level_5(**{"steps": [], **self._repair})
+                end |= {"steps": [], **self._repair}
             elif end.get("phase") == "completed" and self._stops and not self._is_undoing:
                 # The node makes the run stuck if its result is too large.
-                end |= self._journal.from_level_5(can_undo=True)
+                end["can_undo"] = True
             if self._journal.is_strict and end.get("phase") not in ("stuck", "failed"):
                 if any(each.has_own_work for each in self._undos):
                     end["has_undo"] = True
@@ -508,7 +497,7 @@ class Function:
             return
         can_undo = self._stops or self._repair.get("can_undo", False)
         self._repair["can_undo"] = can_undo and not self._is_undoing
-        if self._time_reads and self._journal.has_level_5:
+        if self._time_reads:
             self._journal.set_options(time_reads=self._time_reads)
         self._decide({"kind": "end", "phase": "stuck", "error": bounded(problem)})
 
@@ -629,7 +618,7 @@ class Function:
 
     def give_up(self, awaited: object) -> None:
         """The task that awaited this was cancelled. Steps outlast the function's end, though."""
-        if isinstance(awaited, LiveStep) and awaited._is_ordinary and not self._is_ending:
+        if isinstance(awaited, LiveStep) and awaited._is_from_w_step and not self._is_ending:
             self.cancel_step(awaited)
 
     def _cancel_attempts(self, entry: Entry) -> None:
@@ -822,7 +811,6 @@ class Function:
 
     def note_task(self, work: Any) -> None:
         """Before the function creates a task."""
-        self._task_creators |= callers()
         if self._loop.most_tasks == 1:
             # The SDKs that recorded no side had an empty `asyncio.all_tasks()`.
             self._loop.hides_tasks = (self._steps < self._journal.recorded_steps
@@ -852,24 +840,18 @@ class Function:
 
     def effect(self, name: str, effect: Effect) -> LiveStep[Any]:
         record, result = records.effect(name, effect), effect.result(is_strict=True)
-        if not effect.is_ordinary and self._is_running() and not self._is_refused():
-            self._capture(record, effect)
         step = self.start_effect(record, result, lambda: self._plan(record, effect, result))
-        step._is_ordinary, step._rejects = effect.is_ordinary, effect.rejects
-        step._is_at_most_once = bool(effect.at_most_once)
+        step._is_from_w_step, step._rejects = True, effect.rejects
+        step._is_at_most_once = effect.is_at_most_once
         return step
 
-    def plan_undo(self, record: Record, effect: Effect, result: Codec) -> Plan:
-        if not effect.is_ordinary:
-            self._captures.adopt(effect, self._callers, is_undo=True)
-        return self._plan(record, effect, result)
+    def plan_undo(self, record: Record, effect: Effect) -> Plan:
+        return self._plan(record, effect, results.IGNORED)
 
     def _plan(self, record: Record, effect: Effect, result: Codec) -> Plan:
         if mismatch := effect.mismatch():
             self.end_stuck(f"the arguments of step {self._steps + 1} ({label(record)}) do not "
                            f"fit: {mismatch}")
-        if effect.has_rate and not self._journal.has_level_5:
-            self.end_stuck(str(needs_level("a rate", 5)))
         return Plan(effect.saved(), result, variables_for_attempts(), self._now_ms())
 
     def start_effect(self, record: Record, result: Codec, make_plan: Callable[[], Plan],
@@ -880,13 +862,12 @@ class Function:
         plan = None if recorded and recorded.result else make_plan()
         step = self.start(record, result)
         entry = step._entry
-        # The record fixes the rule, so changing the method under a pending step changes no key.
         look = entry.record["name"], check_of_arguments(entry.record)
-        if records.is_ordinary(entry.record):
+        if records.is_positional(entry.record):  # A pending step must keep its key.
+            entry.key_basis = [self._seed, entry.number, *look]
+        else:
             entry.key_basis = key_basis or [self._seed, *look, self._equal_effects[look]]
             self._equal_effects[look] += 1
-        else:
-            entry.key_basis = [self._seed, entry.number, *look]
         if plan:
             plan.key = key_of(entry)
             entry.plan = plan
@@ -895,10 +876,6 @@ class Function:
         return step
 
     def command(self, command: Command) -> LiveStep[Any]:
-        if command.is_read and not self._journal.has_level_5:
-            raise needs_level(READING, 5)
-        if command.name == DETACH and not self._journal.has_level_7:
-            self.end_stuck(str(needs_level("w.detached_child", 7)))
         record = records.command(command)
         if command.kind == "send" and self._is_running():
             self._refuse_if_cancelled()
@@ -923,8 +900,6 @@ class Function:
         return self.start({"kind": "step", "do": "signal", "name": name}, codec)
 
     def set_progress(self, encoded: Any) -> None:
-        if not self._journal.has_level_5:
-            raise needs_level("w.set_progress", 5)
         if self._is_running():
             self._progress = records.checked({"kind": "progress", "value": encoded})
 
@@ -933,28 +908,6 @@ class Function:
         if self._progress and not self.has_diverged:
             self._journal.write(self._progress)
         self._progress = None
-
-    # Only `w.run` uses these.
-
-    @lazy
-    def _captures(self) -> "Captures":
-        from ..frozen.captures import Captures
-        return Captures(self._seed, self.workflow._function)
-
-    def _callers(self) -> dict[types.CodeType, dict[str, Any]]:
-        return self._task_creators | callers()
-
-    def _capture(self, record: Record, effect: Effect) -> None:
-        self._captures.adopt(effect, self._callers, is_undo=False)
-        number = self._steps + 1
-        entry = self._journal.entries.get(number)
-        recorded, result = (entry.record, entry.result) if entry else (None, None)
-        if moved := self._captures.add(number, record, effect.function, recorded, result or {}):
-            self._diverge_here(moved)
-
-    def frames(self) -> Iterator[types.FrameType]:
-        yield from (frame for frame, _ in traceback.walk_stack(inspect.currentframe()))
-        yield from (frame for task in self._loop.tasks for frame, _ in task.frames())
 
     # What the function reads. Inside an attempt, it gets that attempt's own.
 

@@ -8,7 +8,7 @@ from pydantic_core import from_json, to_json
 from ..steps import DETACH, RUN_RESULT, UNDO_CHILD
 
 Record = dict[str, Any]
-# Below level 5 a `failure` has no `cause`, and the start of its error stands for it.
+# A `failure` that 0.3.0 has stored has no `cause`, and the start of its error stands for it.
 TIMED_OUT = "the attempt timed out"
 NOT_BEGUN = "the attempt did not begin"
 
@@ -111,9 +111,6 @@ def _cause_of(failure: Record) -> str:
 class Journal:
     def __init__(self, history: list[Record]) -> None:
         self.start = history[0]
-        self.has_level_5: bool = self.start.get("level", 4) >= 5
-        self.has_level_6: bool = self.start.get("level", 4) >= 6
-        self.has_level_7: bool = self.start.get("level", 4) >= 7
         self.is_strict = bool(self.start.get("strict"))
         self.has_ended = bool(self.start.get("has_ended"))  # Before this owner took the run.
         self.cancel_position = 0  # Among the arrivals; 0 without a cancellation.
@@ -248,7 +245,7 @@ class Journal:
 
     def record_resume(self, has_stop_rule: bool) -> None:
         """Before a replay. A journal that went on without this record replays as it always has."""
-        if (resume := self.last_resume) and self.has_level_5:
+        if resume := self.last_resume:
             self.set_options(resumed=list(ResumePoint(
                 len(self.deliveries), self.recorded_steps, self.time_reads, resume["time_ms"],
                 has_stop_rule and self.is_cancel_requested, self.is_undo_requested)))
@@ -262,10 +259,6 @@ class Journal:
 
     def write(self, record: Record) -> None:
         self.unconfirmed.append(record)
-
-    def from_level_5(self, **members: Any) -> Record:
-        """An earlier level rejects these members of a record."""
-        return members if self.has_level_5 else {}
 
     def end(self, entry: Entry, state: str, time_ms: int, **members: Any) -> None:
         """Records a step's result."""
@@ -284,7 +277,7 @@ class Journal:
     def fail(self, entry: Entry, cause: str, error: str, time_ms: int, retry_ms: int) -> None:
         """Records the end of an attempt that is followed by another."""
         record = {"kind": "failure", "step": entry.number, "error": error, "retry_ms": retry_ms,
-                  **self.from_level_5(cause=cause)}
+                  "cause": cause}
         self.write(record)
         self._update(entry, {**record, "time_ms": time_ms})
 

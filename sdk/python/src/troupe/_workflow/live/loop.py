@@ -4,14 +4,12 @@ import asyncio
 import contextlib
 import contextvars
 import inspect
-import sys
 import weakref
 from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
-from types import CodeType, FrameType
 from typing import TYPE_CHECKING, Any, NoReturn, Protocol
 
-from ..._errors import _PACKAGE, locate
+from ..._errors import locate
 
 ONLY_STEPS = "a workflow can await only its own steps; use w.step for I/O"
 is_shielded = contextvars.ContextVar("troupe.is_shielded", default=False)
@@ -105,17 +103,6 @@ def _wrapped_by(work: Any) -> object:
     if frame is None:
         return work
     return frame.f_locals.get("awaitable") if frame.f_globals is vars(asyncio.tasks) else None
-
-
-def callers() -> dict[CodeType, dict[str, Any]]:
-    """The functions that the current task is in, with their globals."""
-    found = {}
-    frame: FrameType | None = sys._getframe(1)
-    while frame and frame.f_code is not RunLoop.run_until_idle.__code__:
-        if not frame.f_code.co_filename.startswith(_PACKAGE):
-            found[frame.f_code] = frame.f_globals
-        frame = frame.f_back
-    return found
 
 
 if TYPE_CHECKING:

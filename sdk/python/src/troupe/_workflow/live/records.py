@@ -17,26 +17,29 @@ from ..effects import Effect
 from ..steps import UNDO_CHILD, Command
 from .journal import Record
 
-SDK_LEVEL = 7  # The highest feature level whose runs this SDK can replay.
+SDK_LEVEL = 7  # The feature level whose records this SDK reads and writes.
 NAMED_STEPS_MAX = 2000  # In one record.
 _NAME_BYTES_MAX = 256
-_ORDINARY = "="  # Starts the check of a step that has the key of `w.step`.
+_EFFECT = "="  # Starts the check of an effect.
 _DUE_MAX_MS = 253_402_300_799_999  # The end of the year 9999, as for any timer.
 _SIMPLE = frozenset({str, int, bool, type(None)})
 
 
-def is_ordinary(step: Record) -> bool:
-    return bool(step.get("check", "").startswith(_ORDINARY))
+def is_positional(effect: Record) -> bool:
+    """Whether it has the form that SDKs up to 0.6.0 could record. Its key depends on its number,
+    its check may omit data that the function captured, and its rejection has no details."""
+    return not effect.get("check", "").startswith(_EFFECT)
 
 
 def check_of_arguments(step: Record) -> str:
+    """Without the hash of captured data that may follow in a positional effect."""
     check: str = step.get("check", "")
     return check.partition(".")[0]
 
 
 def has_same_arguments(recorded: Record, step: Record) -> bool:
-    if is_ordinary(recorded) != is_ordinary(step):
-        return True  # `w.run` has become `w.step`, and its captured variables arguments.
+    if step["do"] == "effect" and is_positional(recorded):
+        return True  # What its function captured has become arguments.
     check = check_of_arguments(recorded)
     return check == check_of_arguments(step) or (
         "earlier_check" in step and check == step["earlier_check"]())
@@ -56,11 +59,8 @@ def recorded_name(name: str) -> str:
 
 
 def effect(name: str, given: Effect) -> Record:
-    record: Record = {"kind": "step", "do": "effect", "name": recorded_name(name)}
-    if given.is_ordinary:
-        record["check"] = _ORDINARY + given.hash_of_arguments()
-    elif given.args:
-        record |= _checks(given.args, encode_untyped(given.args))
+    record: Record = {"kind": "step", "do": "effect", "name": recorded_name(name),
+                      "check": _EFFECT + given.hash_of_arguments()}
     if given.args or given.kwargs:
         text = shown(given.args, given.kwargs)
         record |= {"truncated": True} if text is None else {"shown": text}
@@ -102,7 +102,8 @@ def undo_of_child(child: Record) -> Record:
 
 def undoing(error: str, children: list[int]) -> list[Record]:
     """They show the run's error, and cancel these children."""
-    return [{"kind": "undo", "error": error, "steps": children[first:first + NAMED_STEPS_MAX]}
+    return [{"kind": "undo", "error": error, "steps": children[first:first + NAMED_STEPS_MAX],
+             "level": SDK_LEVEL}
             for first in range(0, len(children) or 1, NAMED_STEPS_MAX)]
 
 

@@ -414,13 +414,13 @@ class LiveRun:
                         error="its run was undone while it waited for a permit")
         elif error := final_error(entry, plan, self.now_ms()):
             journal.give_up(entry, error, self.now_ms(), plan.effect.is_exhausted(entry.attempts)
-                            or entry.is_lost and plan.effect.at_most_once)
+                            or entry.is_lost and plan.effect.is_at_most_once)
         elif entry.is_ready and entry.is_lost and plan.effect.has_rate:
             # That attempt has spent its permit.
             journal.fail(entry, "lost", "its worker was lost", self.now_ms(), 0)
         elif entry.is_ready:
             self._runnable[entry] = None
-        elif is_new and self._makes_offers and journal.has_level_5:
+        elif is_new and self._makes_offers:
             self._offerable[entry] = None
 
     def _record_attempts(self, journal: Journal) -> None:
@@ -443,7 +443,7 @@ class LiveRun:
             self._recorded.append(execution)
             record = {"kind": "attempt", "step": entry.number, "timeout_ms": timeout_ms}
             if execution.has_permit:
-                record |= journal.from_level_5(holds_permit=True)
+                record["holds_permit"] = True
                 record["timeout_ms"] = timeout_ms + GRACE_MS
             if not entry.is_ready:
                 record["offered"] = entry.is_ready = True

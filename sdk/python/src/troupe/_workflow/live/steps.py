@@ -1,19 +1,19 @@
 """The handle of a live run's step: waiting for its result, and reading that."""
 
 import asyncio
-from collections.abc import Callable, Generator, Iterator, Sequence
+from collections.abc import Callable, Generator, Sequence
 from datetime import timedelta
-from types import FrameType
 from typing import Any, NoReturn, Protocol, TypeVar
 
 from pydantic_core import from_json
 
 from ..._errors import DETAILS, RunCancelled, StepFailed, StepTimeout, StepUncertain
 from ..._values.codecs import Codec
-from .. import rejects, results
+from .. import rejects
 from ..steps import FunctionStep, UndoRequest
+from . import reject_classes
 from .journal import Entry, only_waits
-from .records import is_ordinary
+from .records import is_positional
 
 T = TypeVar("T", covariant=True)
 CANCELLED = "the run was cancelled"
@@ -35,7 +35,6 @@ class Owner(Protocol):
     def note_error(self, error: Exception, step: "LiveStep[Any]") -> None: ...
     def note_cancelled_child(self, entry: Entry) -> None: ...
     def end_stuck(self, problem: str) -> NoReturn: ...
-    def frames(self) -> Iterator[FrameType]: ...
 
 
 class LiveStep(FunctionStep[T]):
@@ -43,6 +42,7 @@ class LiveStep(FunctionStep[T]):
         self._function = function
         self._entry = entry
         self._codec = result
+        self._is_from_w_step = False  # Unlike an effect that undoes or cleans up.
         self._is_shielded = False
         self._order = 0  # Among the steps that the function has seen end.
         self._is_delivered = False  # The function may also see how it has ended.
@@ -88,12 +88,16 @@ class LiveStep(FunctionStep[T]):
         return await self
 
     def cancel(self) -> None:
-        if not self._is_ordinary:
+        if not self._is_from_w_step:
             raise TypeError(f"only a step of w.step can be cancelled, and {self} is none")
         self._function.cancel_step(self)
 
     def _add_undo(self, request: UndoRequest) -> None:
         self._function.add_undo(self, request)
+
+    @property
+    def _is_effect(self) -> bool:
+        return bool(self._entry.record["do"] == "effect")
 
     @property
     def _is_unwanted(self) -> bool:
@@ -121,7 +125,7 @@ class LiveStep(FunctionStep[T]):
             return False
         if self._state == "failed":
             return is_retry or not self._is_rejected
-        return self._state == "uncertain" and self._entry.record["do"] == "effect"
+        return self._state == "uncertain" and self._is_effect
 
     def _ends_with_cancellation(self) -> bool:
         return self._is_cancelled and self._is_delivered and (
@@ -138,12 +142,7 @@ class LiveStep(FunctionStep[T]):
         result = self._entry.result or {}
         if "unreadable" in result:
             raise ValueError(result["unreadable"])
-        if "text" not in result:
-            return self._codec.decode(result.get("value"))
-        encoded = from_json(result["text"])
-        if self._codec is results.PLAIN and results.has_tag(encoded):
-            from ..frozen.unhinted import STRICT_UNHINTED  # `w.run` has recorded it.
-            return STRICT_UNHINTED.decode(encoded)
+        encoded = from_json(result["text"]) if "text" in result else result.get("value")
         return self._codec.decode(encoded)
 
     # `asyncio.wait` uses these, as it does those of a future.
@@ -183,16 +182,15 @@ class LiveStep(FunctionStep[T]):
             return uncertain
         if self._state == "abandoned" and self._is_given_up:
             return StepFailed(f"{self} was cancelled before it began")
-        if self._state == "abandoned" and self._entry.record["do"] == "effect":
+        if self._state == "abandoned" and self._is_effect:
             return StepFailed(f"{self} was stopped before it began")
         if self._state != "failed":
             return None
         message, described = result["error"], self._entry.rejection or {}
-        if is_ordinary(self._entry.record):
+        if self._is_effect and not is_positional(self._entry.record):
             message = message.rsplit(DETAILS, 1)[0]
         if "classes" in described:
-            from ..frozen import rejections  # `w.run` has recorded it.
-            return rejections.rebuild(message, described, self._function.frames)
+            return reject_classes.rebuild(message, described, self._rejects)
         if described and (listed := rejects.rebuild(message, described, self._rejects)) is not None:
             return listed
         error = StepFailed(message)

@@ -28,7 +28,7 @@ class Owner(Protocol):
     def sleep(self, name: str, until: timedelta) -> LiveStep[None]: ...
     def start_command(self, command: Command, record: Record) -> LiveStep[Any]: ...
     def skips_undo(self, child: LiveStep[Any]) -> bool: ...
-    def plan_undo(self, record: Record, effect: Effect, result: Codec) -> Plan: ...
+    def plan_undo(self, record: Record, effect: Effect) -> Plan: ...
     def begin_undoing(self, steps: Sequence[LiveStep[Any]], error: str) -> None: ...
     def stop_waiting_for_permits(self) -> None: ...
     def blame(self, error: BaseException, is_retry: bool = False) -> None: ...
@@ -56,7 +56,7 @@ class Undo(NamedTuple):
 
 def prepare(function: Owner, step: LiveStep[Any], request: UndoRequest) -> Undo:
     """Takes the arguments and the context as they are now."""
-    kind, action, args, kwargs, is_ordinary = request
+    kind, action, args, kwargs = request
     undone, index = step._entry.record, step._undos
     if undone["do"] not in ("effect", "call", "child"):
         raise TypeError("only the steps of w.step, w.call and w.child can have an undo step")
@@ -66,14 +66,9 @@ def prepare(function: Owner, step: LiveStep[Any], request: UndoRequest) -> Undo:
             raise TypeError(f"{command.name} is a query, which cannot undo a step")
         call = records.command(command)
         return Undo(step, lambda: function.start_command(command, call), kind == "cleanup")
-    if is_ordinary:
-        effect, result = Effect.of(action, args, kwargs, step._undo_options or {}), results.IGNORED
-    else:
-        from ..frozen.effects import CopyingEffect
-        effect = CopyingEffect.of_undo(action, args, kwargs)
-        result = effect.result(is_strict=True)
+    effect = Effect.of(action, args, kwargs, step._undo_options or {})
     record = records.effect(f"{kind} {undone['name']}", effect)
-    plan = function.plan_undo(record, effect, result)
+    plan = function.plan_undo(record, effect)
 
     def start() -> LiveStep[Any]:
         key_basis = None
@@ -82,14 +77,14 @@ def prepare(function: Owner, step: LiveStep[Any], request: UndoRequest) -> Undo:
             key_basis = [plan.undone_key, "undo", index]
         if step._state == "completed":
             plan.undone_result = step._read
-        return function.start_effect(record, result, lambda: plan, key_basis)
+        return function.start_effect(record, results.IGNORED, lambda: plan, key_basis)
 
     return Undo(step, start, kind == "cleanup")
 
 
 async def after_failure(function: Owner, undos: list[Undo], end: Record,
-                        is_strict: bool) -> tuple[Record, Record]:
-    """Returns the run's end, whose error says what was not undone, and its members from level 7."""
+                        is_strict: bool) -> Record:
+    """Returns the run's end, whose error says what was not undone."""
     if undos:
         function.begin_undoing([each.step for each in undos], end.get("error", CANCELLED))
     has_begun = has_undone = is_rejected = False
@@ -135,8 +130,8 @@ async def after_failure(function: Owner, undos: list[Undo], end: Record,
     for child in left if is_strict else ():
         end = records.failure(f"{end.get('error', CANCELLED)}; {child} was not fully undone")
     if is_rejected or left:
-        return end, {"left_work": True}
-    return end, {"undone": True} if has_undone else {}
+        return end | {"left_work": True}
+    return end | {"undone": True} if has_undone else end
 
 
 async def after_success(function: Owner, undos: list[Undo],

@@ -12,7 +12,6 @@ higher numbers, so every later pass decides the same.
 
 import copy
 import enum
-import functools
 import inspect
 import math
 import random
@@ -27,14 +26,13 @@ from pydantic_core import from_json
 from ..._definitions.workflows import WorkflowType
 from ..._errors import (Cancelled, Reject, StepFailed, StepTimeout, StepUncertain, bounded,
                         describe, locate, log, needs_live_runs)
-from ..._values.codecs import (LOST, VOID, Codec, Mismatch, encode_untyped, is_replaying,
-                               milliseconds, same, time_ms, upgrade_untyped)
+from ..._values.codecs import LOST, VOID, Codec, Mismatch, is_replaying, milliseconds, same, time_ms
 from .. import arguments
 from .. import steps as _steps
 from ..context import Workflow
 from ..context import current as current_workflow
 from ..effects import Effect
-from ..steps import DETACH, READING, Command, UndoRequest
+from ..steps import DETACH, Command, UndoRequest
 from .journal import STEPS_MAX, Arrival, Entry, Journal, arrive, label
 
 S = TypeVar("S", bound="Step[Any]")
@@ -262,23 +260,19 @@ class Pass:
         raise needs_live_runs("w.shielded")
 
     def effect(self, name: str, effect: Effect) -> Step[Any]:
-        if effect.is_ordinary and effect.retries is not None:  # Lost attempts are not counted here.
-            raise needs_live_runs("the option retries of w.step")
-        for option in ("timeout", "at_most_once", "limit", "rejects"):
+        for option in ("timeout", "at_most_once", "limit"):
             if getattr(effect, option):
                 raise needs_live_runs(f"the option {option}")
-        entry: Entry = {"kind": "effect", "name": name}
-        if effect.is_ordinary:
-            entry["check"] = effect.hash_of_arguments()
-            entry["args"] = from_json(arguments.shown(effect.args, effect.kwargs) or "null")
-        elif effect.args:
-            entry["args"] = encode_untyped(effect.args)
-        return self.start(entry, effect.result(), functools.partial(upgrade_untyped, effect.args),
-                          effect)
+        # A port may list these for its live runs. Here, each rejection is a plain StepFailed.
+        if not all(issubclass(each, Reject) for each in effect.rejects):
+            raise needs_live_runs("the option rejects")
+        shown = from_json(arguments.shown(effect.args, effect.kwargs) or "null")
+        return self.start({"kind": "effect", "name": name, "check": effect.hash_of_arguments(),
+                           "args": shown}, effect.result(), effect=effect)
 
     def command(self, command: Command) -> Step[Any]:
         if (handler := command.handler) is None or command.is_read:
-            raise needs_live_runs(READING)
+            raise needs_live_runs("a query or the result of another run")
         if command.name == DETACH:
             raise needs_live_runs("w.detached_child")
         given = self.arguments(lambda: handler.message(command.args, command.kwargs))
@@ -377,8 +371,8 @@ class Pass:
 def _is_repeated(known: Entry, entry: Entry, upgrade: Callable[[Any], Any]) -> bool:
     if any(known.get(part) != entry.get(part) for part in ("kind", "name", "to")):
         return False
-    if "check" in known or "check" in entry:  # `w.run` may have become `w.step`, or the reverse.
-        return "check" not in known or "check" not in entry or known["check"] == entry["check"]
+    if entry["kind"] == "effect":  # SDKs up to 0.6.0 could record one without a check.
+        return known.get("check", entry["check"]) == entry["check"]
     recorded, given = known.get("args"), entry.get("args")
     try:
         return bool(recorded == given or upgrade(recorded) == upgrade(given))

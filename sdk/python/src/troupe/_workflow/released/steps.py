@@ -54,6 +54,8 @@ class _Execution:
     def start(self) -> str | Awaitable[str]:
         if self._age > self._effect.retry_period + LATENESS_MAX:
             return _reply(uncertain=True, error="the step waited too long for a worker")
+        if self._effect.is_exhausted(earlier := self._attempt.number - 1):
+            return _reply(uncertain=True, error=f"attempt {earlier} timed out or was lost")
         token = _attempt.set(self._attempt)
         try:
             value = self._effect.function(*self._effect.args, **self._effect.kwargs)

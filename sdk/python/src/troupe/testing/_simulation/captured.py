@@ -9,7 +9,7 @@ from types import BuiltinMethodType, FunctionType, MethodType
 from typing import Any, NamedTuple
 
 from ..._errors import is_library
-from ..._values.outlines import members, outline
+from .outlines import members, outline
 
 _PARTS_MAX = 256  # Of one variable.
 

@@ -1,8 +1,6 @@
 """Replays the runs that `troupectl workflow export` has written against the current code."""
 
 import copy
-import io
-import json
 import os
 from dataclasses import dataclass
 from typing import Any
@@ -12,6 +10,7 @@ from pydantic_core import from_json
 from ..._app import App
 from ..._definitions.workflows import WorkflowType
 from ..._errors import describe
+from ..._network.saved_text import decode
 from ..._workflow.live.function import Function
 from ..._workflow.live.journal import Journal
 from .loops import outside_any_loop, without_logging
@@ -33,9 +32,11 @@ def check_runs(app: App, path: str | os.PathLike[str]) -> list[StuckRun]:
     app.schema()
     found = []
     with open(path, "rb") as file, without_logging(), outside_any_loop():
-        # PowerShell redirects it as UTF-16.
-        lines = io.TextIOWrapper(file, json.detect_encoding(file.peek(4)))
-        for number, line in enumerate(lines, 1):
+        for number, content in enumerate(file, 1):
+            try:
+                line = decode(content)
+            except ValueError as error:
+                raise ValueError(f"{path}: {error}") from None
             if not line.strip():
                 continue
             try:

@@ -11,7 +11,6 @@ import re
 from typing import Any
 
 from ..._errors import _place
-from ..._values.codecs import Codec
 from ..._workflow.effects import Effect
 from ..._workflow.live.executions import Plan
 from ..._workflow.live.function import Function
@@ -74,15 +73,15 @@ class CapturingFunction(Function):
             self._compare_captured(f"step {self._steps + 1} (effect {name})", 0, effect)
         return super().effect(name, effect)
 
-    def plan_undo(self, record: Record, effect: Effect, result: Codec) -> Plan:
+    def plan_undo(self, record: Record, effect: Effect) -> Plan:
         self._undo_effects.append((f"the step {record['name']}", effect))
         self._compare_captured(self._undo_effects[-1][0], len(self._undo_effects), effect)
-        return super().plan_undo(record, effect, result)
+        return super().plan_undo(record, effect)
 
     async def _undo(self, end: Record, has_failed: bool) -> Record:
         for index, (name, effect) in enumerate(self._undo_effects):
-            if effect.is_ordinary:  # It reads its variables only now.
-                self._compare_captured(f"{name}, at the end,", index, effect)
+            # It reads its variables only now.
+            self._compare_captured(f"{name}, at the end,", index, effect)
         return await super()._undo(end, has_failed)
 
     def _compare_captured(self, what: str, index: int, effect: Effect) -> None:

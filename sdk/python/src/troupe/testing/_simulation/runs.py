@@ -12,8 +12,7 @@ from typing import Any
 from pydantic_core import from_json
 
 from ..._definitions.workflows import WorkflowType
-from ..._errors import Reject, RunCancelled, describe, log
-from ..._values.outlines import watch
+from ..._errors import Reject, RunCancelled, _place, describe, log
 from ..._workflow.arguments import shown
 from ..._workflow.effects import Effect
 from ..._workflow.live.executions import Execution, Plan
@@ -25,6 +24,7 @@ from ..._workflow.live.steps import LiveStep
 from . import watchdog
 from .failures import Abandoned, Failure, ends_test, finding
 from .faults import Fault
+from .outlines import watch
 from .replays import RecordingJournal, ReplayCheck
 from .stage import Stage
 from .suspicions import WatchedFunction
@@ -68,6 +68,7 @@ class _Function(WatchedFunction):
 
 class _Attempt(Execution):
     is_simulated = True
+    _lost_change: Callable[[Any], str] | None = None  # Names an argument that it has changed.
     run: "ObservedRun"
 
     def __init__(self, run: Any, entry: Entry, plan: Plan, timeout_ms: int, place: int) -> None:
@@ -111,18 +112,25 @@ class _Attempt(Execution):
         with watchdog.watching(self.timeout_ms):
             return super().run_plain()
 
-    def _watch_copies(self, effect: Effect) -> Callable[[Any], str] | None:
-        variables = super()._watch_copies(effect)
-        if self._stage.checks is None:
-            return variables
-        if isinstance(function := self.run._function, _Function):
-            function.check_first_attempt(self.entry.number, self._name)
-        given = watch(lambda: {f"its argument {name}": each for name, each
-                               in (*enumerate(effect.args, 1), *effect.kwargs.items())})
-        return lambda result: variables and variables(result) or given(result)
+    def _own_effect(self) -> Effect:
+        effect = super()._own_effect()
+        if self._stage.checks is not None:
+            if isinstance(function := self.run._function, _Function):
+                function.check_first_attempt(self.entry.number, self._name)
+            self._lost_change = watch(lambda: {
+                f"its argument {name}": each
+                for name, each in (*enumerate(effect.args, 1), *effect.kwargs.items())})
+        return effect
 
-    def _report_lost_change(self, problem: str, result: Any) -> None:
-        if result is None and self._stage.checks is not None:
+    def _complete(self, value: Any, text: str) -> None:
+        super()._complete(value, text)
+        if not (self._lost_change and (name := self._lost_change(value))):
+            return
+        code = getattr(self.plan.effect.target, "__code__", None)
+        place = _place(code, code.co_firstlineno) if code else ""
+        problem = (f"a step changes {name}, which the workflow does not see{place}; return the new "
+                   "value, or change a copy")
+        if value is None:
             self._stage.world.fail(self.run.mistake(problem))
         else:  # The change may only serve the result, as sorting does for a median.
             self.run.warn(problem)
@@ -132,7 +140,7 @@ class _Attempt(Execution):
         faults, effect = self._stage.faults, self.plan.effect
         fault = self._fault = faults.for_step(self._name, self.plan.key)
         if fault and fault.kind == "repeat" and (
-                effect.at_most_once or effect.is_exhausted(self.number)):
+                effect.is_at_most_once or effect.is_exhausted(self.number)):
             self._fault = None
         if stub := faults.stubs.get(self._name):
             effect = dataclasses.replace(effect, function=stub)
@@ -188,7 +196,7 @@ class _Attempt(Execution):
             super()._failed(self._injected(fault))
         elif fault.kind == "twice":
             self._log(f"{text}, but its result is lost", "lost")
-            if self.plan.effect.at_most_once:
+            if self.plan.effect.is_at_most_once:
                 self._end("uncertain", error="its result was lost, and the step has at_most_once")
             else:
                 self._retry("lost", "its result was lost", timedelta(0))

@@ -5,8 +5,6 @@ A worker never looks for these. `suspect` fails the test. `warn` is for code tha
 
 import asyncio
 import contextlib
-import dis
-import functools
 import inspect
 import sys
 import traceback
@@ -15,13 +13,13 @@ from types import CellType, CodeType, FrameType, MethodType, coroutine
 from typing import Any
 
 from ..._errors import _PACKAGE, _place, locate
-from ..._values.codecs import VOID, Codec
-from ..._values.outlines import members, outline
+from ..._values.codecs import VOID
 from ..._workflow.effects import Effect
 from ..._workflow.live.executions import Plan
 from ..._workflow.live.journal import Record
 from ..._workflow.live.steps import LiveStep, Watcher
 from .captured import Variable, variables
+from .outlines import members, outline
 from .replays import CapturingFunction
 
 
@@ -66,8 +64,7 @@ class WatchedFunction(CapturingFunction):
         super().__init__(*given)
         self.tested: dict[_WatchedStep, str] = {}  # With the place.
         self._unstarted: dict[int, list[Variable]] = {}  # What steps captured, by their number.
-        # Only the last undo step that uses a variable counts, because a loop may reuse it.
-        self._undo_checks: dict[int, Callable[[], None]] = {}
+        self._undo_checks: dict[int, Callable[[], None]] = {}  # By the object that they watch.
 
     def wait(self, steps: Sequence[Any], is_race: bool = False) -> Any:
         for step in steps:
@@ -90,7 +87,7 @@ class WatchedFunction(CapturingFunction):
 
     def effect(self, name: str, effect: Effect) -> LiveStep[Any]:
         step = super().effect(name, effect)
-        if effect.is_ordinary and step._entry.plan and not step._entry.attempts:
+        if step._entry.plan and not step._entry.attempts:
             self._unstarted[step._entry.number] = list(variables(effect.function))
         return step
 
@@ -101,17 +98,10 @@ class WatchedFunction(CapturingFunction):
                     self.warn(f"the step {name} captures {variable}, which is assigned between "
                               "w.step and its first attempt; pass it as an argument")
 
-    def plan_undo(self, record: Record, effect: Effect, result: Codec) -> Plan:
-        plan = super().plan_undo(record, effect, result)
-        action, copy = effect.function, plan.effect.function
+    def plan_undo(self, record: Record, effect: Effect) -> Plan:
+        plan, action = super().plan_undo(record, effect), effect.function
         if type(action) is MethodType and inspect.isfunction(action.__func__):
             self._watch_self(action.__func__.__code__, action.__self__)
-        elif inspect.isfunction(action) and action is not copy:
-            code, assigned = action.__code__, _assigned_below(action.__code__)
-            for name, cell, copied in zip(code.co_freevars, action.__closure__ or (),
-                                          copy.__closure__ or ()):
-                if cell is not copied:
-                    self._watch_copy(code, name, cell, copied.cell_contents, name in assigned)
         return plan
 
     def _watch_self(self, code: CodeType, owner: object) -> None:
@@ -127,25 +117,9 @@ class WatchedFunction(CapturingFunction):
 
         self._undo_checks.setdefault(id(owner), check)
 
-    def _watch_copy(self, code: CodeType, name: str, cell: CellType, copy: Any,
-                    is_assigned: bool) -> None:
-        original = cell.cell_contents
-
-        def check() -> None:
-            value = cell.cell_contents
-            if (is_assigned or value is original) and _differs_for(code, copy, value):
-                # After an assignment, the undo step may be meant to restore the earlier value.
-                (self.suspect if value is original else self.warn)(
-                    f"an undo step sees {name} as it was at undo(), but it changes later"
-                    f"{_place(code, code.co_firstlineno)}; use troupe.attempt().result, give each "
-                    "step its own undo step, or pass the earlier value as an argument")
-
-        self._undo_checks[id(cell)] = check
-
     async def _undo(self, end: Record, has_failed: bool) -> Record:
         for check in self._undo_checks.values():
-            with contextlib.suppress(ValueError):  # The variable was deleted.
-                check()
+            check()
         for step, place in self.tested.items():
             if not has_failed and not step.was_awaited and not step._is_given_up:
                 self.suspect(f"a step is tested but never awaited{place}; await the step to get "
@@ -168,31 +142,3 @@ def _is_called_for_a_set() -> bool:
             return True
         frame = frame.f_back
     return False
-
-
-def _assigned_below(action: CodeType) -> frozenset[str]:
-    """The variables that the caller of `undo` assigns later, if it has defined the action."""
-    caller = _caller()
-    is_own = action in caller.f_code.co_consts
-    return _assigned_after(caller.f_code, caller.f_lasti) if is_own else frozenset()
-
-
-@functools.lru_cache(maxsize=1024)
-def _assigned_after(code: CodeType, offset: int) -> frozenset[str]:
-    """Other than as a loop's variable."""
-    found, is_in_loop_head = set(), False
-    for each in dis.get_instructions(code):
-        if not each.opname.startswith(("STORE_", "UNPACK_", "EXTENDED_ARG")):
-            is_in_loop_head = each.opname == "FOR_ITER"
-        elif each.opname == "STORE_DEREF" and each.offset > offset and not is_in_loop_head:
-            found.add(each.argval)
-    return frozenset(found)
-
-
-def _differs_for(code: CodeType, before: Any, after: Any) -> bool:
-    """Code that names some members, as in `order.id`, is taken to use only those."""
-    old, new = members(before) or {}, members(after) or {}
-    if used := [name for name in (*code.co_names, *code.co_consts)
-                if isinstance(name, str) and name in new]:
-        before, after = [old.get(name) for name in used], [new[name] for name in used]
-    return outline(before) != outline(after)

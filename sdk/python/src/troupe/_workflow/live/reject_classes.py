@@ -1,24 +1,22 @@
-"""Turns a step's Reject into an error that is both a StepFailed and of the class that was raised.
+"""Reads a rejection that a journal has with its `classes`, as SDKs up to 0.6.0 could record it.
 
-The error is always built from the journal, so a replay gets the same. A recorded name only selects
-among the subclasses of Reject that exist: nothing is imported, and no constructor runs.
-
-It is neither a Reject nor of the class's other exception bases, such as ValueError. Programs catch
-those for the workflow's own errors, and rely on a step's failure reaching `except StepFailed`.
+The workflow got an error that was both a StepFailed and of the class that its step had raised, so a
+replay must get the same. That error is neither a Reject nor of the class's other exception bases,
+such as ValueError. A recorded name only selects among the subclasses of Reject that exist: nothing
+is imported, and no constructor runs.
 """
 
 import contextlib
 import functools
 import inspect
 import json
-from collections.abc import Callable, Iterable, Iterator
-from types import FrameType
+from collections.abc import Iterator
 from typing import Any
 
 from ..._errors import TEXT_BYTES_MAX, Reject, StepFailed
+from ..rejects import Classes
+from .journal import Record
 
-Record = dict[str, Any]
-Frames = Callable[[], Iterable[FrameType]]
 _LOST = object()
 
 
@@ -48,25 +46,10 @@ class _Rejected(StepFailed):
         return value
 
 
-def describe(error: BaseException) -> Record:
-    """Empty for Reject itself."""
-    classes = [[each.__module__, each.__qualname__] for each in type(error).__mro__
-               if issubclass(each, Reject) and each is not Reject]
-    attributes = dict.fromkeys(vars(error), "")
-    for name, value in vars(error).items():
-        if name.startswith("_") and not hasattr(type(error), name[1:]):  # No property shows it.
-            continue
-        with contextlib.suppress(TypeError, ValueError, RecursionError):
-            text = json.dumps(value, allow_nan=False, ensure_ascii=False).encode()
-            if len(text) <= TEXT_BYTES_MAX and repr(json.loads(text)) == repr(value):
-                attributes[name] = text.decode()
-    return {"classes": classes, "attributes": attributes} if classes else {}
-
-
-def rebuild(message: str, described: Record, frames: Frames) -> StepFailed:
-    """`frames` gives those of the run's function."""
+def rebuild(message: str, described: Record, listed: Classes) -> StepFailed:
+    """`listed` is the step's option `rejects`."""
     for module, name in described["classes"]:
-        if cls := _find(module, name, frames):
+        if cls := _find(module, name, listed):
             with contextlib.suppress(TypeError):  # Its layout differs, as OSError's does.
                 return _instance(cls, message, described["attributes"])
     return _instance(Reject, message, described["attributes"])
@@ -97,13 +80,10 @@ def _subclasses(cls: type) -> Iterator[type]:
         yield from _subclasses(each)
 
 
-def _find(module: str, name: str, frames: Frames) -> type | None:
+def _find(module: str, name: str, listed: Classes) -> type | None:
     found = [each for each in _subclasses(Reject) if each.__qualname__ == name]
     # The class may have moved, or its module may be `__main__` in only one worker.
     found = [each for each in found if each.__module__ == module] or found
-    if len(found) > 1:  # A function defines it again in each call.
-        for frame in frames():
-            for scope in (frame.f_locals, frame.f_globals):
-                if isinstance(cls := scope.get(found[0].__name__), type) and cls in found:
-                    return cls
+    # A function may define it again in each call.
+    found = [each for each in found if issubclass(each, tuple(listed))] or found
     return found[-1] if found else None

@@ -1,7 +1,4 @@
-"""Describes the data in a variable as text, to compare it with another time or process.
-
-The checks of `w.run` steps hash this text, so it must never change.
-"""
+"""Describes the data in a variable as text, to compare it with another time or a replay."""
 
 import dataclasses
 import datetime
@@ -14,7 +11,7 @@ from collections import defaultdict, deque
 from collections.abc import Callable
 from typing import Any
 
-from .codecs import is_struct
+from ..._values.codecs import is_struct
 
 _SCALARS = (float, enum.Enum, decimal.Decimal, uuid.UUID, datetime.date, datetime.time,
             datetime.timedelta, pathlib.PurePath, type(None))
