@@ -24,9 +24,8 @@ export interface FetchOptions {
 }
 export type Fetch = (url: string, options: FetchOptions) => Promise<Response>;
 
-/** The file's comments may have any encoding. */
 export function trusting(bytes: Uint8Array): Trust {
-  const blocks = decode(bytes, false)
+  const blocks = decode(bytes)
     .match(/-----BEGIN CERTIFICATE-----[\s\w+/=]*-----END CERTIFICATE-----/g);
   if (!blocks) throw new TypeError("contains no PEM certificate");
   return { ca: blocks.join("\n").replace(/\r\n?/g, "\n"), allowPartialTrustChain: true };

@@ -237,29 +237,25 @@ export class Credentials {
     }
   }
 
-  /** To try in turn. Earlier releases stored a variable with its line ending. */
-  async #passwords(account: Account): Promise<Set<string>> {
-    if ("password" in account) return new Set([plain(account.password), account.password]);
+  async #password(account: Account): Promise<string> {
+    if ("password" in account) return plain(account.password);
     this.#passwordFile ??= await watchSecret(account.passwordFile, firstLine);
-    return new Set([this.#passwordFile.reread()]);
+    return this.#passwordFile.reread();
   }
 
   async #signIn(send: Fetch, endpoint: string, account: Account): Promise<string> {
     const { username } = account;
-    let [isRejected, body] = [false, ""];
-    for (const password of await this.#passwords(account)) {
-      const response = await send(`${endpoint}/nacos/v1/auth/login`, {
-        method: "POST",
-        headers: { "Content-Type": "application/x-www-form-urlencoded" },
-        body: new URLSearchParams({ username, password }).toString(),
-        signal: AbortSignal.timeout(SIGN_IN_TIMEOUT_MS),
-      });
-      body = await response.text();
-      if (response.ok) return (JSON.parse(body) as { accessToken: string }).accessToken;
-      // Any other status is from a node that cannot tell yet, or from a proxy.
-      isRejected = [400, 401, 403].includes(response.status);
-      if (!isRejected) break;
-    }
+    const password = await this.#password(account);
+    const response = await send(`${endpoint}/nacos/v1/auth/login`, {
+      method: "POST",
+      headers: { "Content-Type": "application/x-www-form-urlencoded" },
+      body: new URLSearchParams({ username, password }).toString(),
+      signal: AbortSignal.timeout(SIGN_IN_TIMEOUT_MS),
+    });
+    const body = await response.text();
+    if (response.ok) return (JSON.parse(body) as { accessToken: string }).accessToken;
+    // Any other status is from a node that cannot tell yet, or from a proxy.
+    const isRejected = [400, 401, 403].includes(response.status);
     throw new TroupeError(isRejected ? "forbidden" : "unreachable",
       `cannot sign in as ${username}: ${body.slice(0, 200)}`);
   }

@@ -25,27 +25,19 @@ export function plain(value: string): string {
   return value.replace(/^\uFEFF|[\r\n]+$/g, "");
 }
 
-/** Without a byte order mark, the zero byte of an ASCII character shows UTF-16. */
-function encodingOf(bytes: Uint8Array): string {
-  const [first, second, beforeLast, last] = [bytes[0], bytes[1], bytes.at(-2), bytes.at(-1)];
-  if (first === 0xff && second === 0xfe) return "utf-16le";
-  if (first === 0xfe && second === 0xff) return "utf-16be";
-  if (bytes.length % 2 !== 0) return "utf-8";
-  if (beforeLast === 10 && last === 0) return "utf-16le";
-  if (beforeLast === 0 && last === 10) return "utf-16be";
-  if (!first === !second) return "utf-8";
-  return first ? "utf-16le" : "utf-16be";
-}
-
-export function decode(bytes: Uint8Array, fatal: boolean): string {
-  return new TextDecoder(encodingOf(bytes), { fatal }).decode(bytes);
+/** UTF-8, with or without a byte order mark. Zero bytes are valid in that, but are not text. */
+export function decode(bytes: Uint8Array): string {
+  try {
+    if (!bytes.includes(0)) return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
+  } catch {
+    // Reported below.
+  }
+  throw new TypeError("is not UTF-8 text; save it as UTF-8");
 }
 
 /** Of a secret's file. An error repeats none of it. */
 export function firstLine(bytes: Uint8Array): string {
-  const text = decode(bytes, true);
-  if (text.includes("\0")) throw new TypeError("is not text; save it as UTF-8");
-  const [line] = text.split(/[\r\n]/, 1);
+  const [line] = decode(bytes).split(/[\r\n]/, 1);
   if (!line) throw new TypeError("the first line is empty");
   return line;
 }

@@ -3,6 +3,7 @@
 import { open } from "node:fs/promises";
 import { setImmediate as immediate } from "node:timers/promises";
 import { messageOf } from "../errors.js";
+import { decode } from "../saved-text.js";
 import { isPlainObject, parseJson } from "../values/json.js";
 import type { App } from "../worker/app.js";
 import type { RunRecord } from "../worker/protocol.js";
@@ -91,6 +92,14 @@ async function reasonFor(app: Program, run: ExportedRun): Promise<string | undef
   return (await replay(code, { ...run, version: earlier })).reason;
 }
 
+function decodeLine(bytes: Uint8Array, place: string): string {
+  try {
+    return decode(bytes);
+  } catch (error) {
+    throw new TypeError(`${place} ${messageOf(error)}`);
+  }
+}
+
 function parseRun(line: string, place: string): ExportedRun {
   try {
     const run = parseJson(line);
@@ -114,12 +123,12 @@ export async function checkRuns(app: App, path: string | URL): Promise<StuckRun[
   const release = claimRejections();
   try {
     let number = 0;
-    for await (const given of file.readLines()) {
-      // The export is ASCII, which a shell may have saved with a byte order mark or as UTF-16.
-      const line = given.replaceAll("\0", "").replace(/^[\ufeff\ufffd]+/, "");
-      number++;
+    // Latin-1 keeps the bytes, which Node.js would otherwise decode without checking them.
+    for await (const bytes of file.readLines({ encoding: "latin1" })) {
+      const place = `${String(path)}:${++number}`;
+      const line = decodeLine(Buffer.from(bytes, "latin1"), place);
       if (line.trim() === "") continue;
-      const run = parseRun(line, `${String(path)}:${number}`);
+      const run = parseRun(line, place);
       const { type, key, version } = run;
       try {
         const reason = await reasonFor(program, run);

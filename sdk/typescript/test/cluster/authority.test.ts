@@ -41,7 +41,7 @@ test("a client and a worker read a replaced CA file again", async (t) => {
   await assert.rejects(client.ref(Counter, "a").call("add", {}, { timeoutMs: 200 }),
     { code: "unreachable" });
   await assert.rejects(worker.send("POST", "/", "", "", 30_000), /certificate/);
-  writeFileSync(tlsAuthority, `\uFEFF# für alle\r\n${read("authority.pem")}`, "utf16le");
+  writeFileSync(tlsAuthority, `\uFEFF# für alle\r\n${read("authority.pem")}`);
   skippedMs += 1000;
   await client.ref(Counter, "a").call("add");
   assert.equal((await worker.send("POST", "/", "", "", 30_000)).status, 200);

@@ -86,6 +86,14 @@ test("credentials are read as the table shared with troupectl says", async (t) =
   }
 });
 
+test("a token file that is not UTF-8 is named, with the remedy", async (t) => {
+  const tokenFile = join(folderFor(t), "token");
+  const { endpoint: endpoints } = await FakeNode.start(t);
+  writeFileSync(tokenFile, "\ufefft1\r\n", "utf16le");
+  await assert.rejects(call(clientOf(t, { endpoints, tokenFile })),
+    ({ message }: Error) => message.endsWith(`${tokenFile}: is not UTF-8 text; save it as UTF-8`));
+});
+
 test("a token file is read again, and its last token outlasts a gap", async (t) => {
   const tokenFile = join(folderFor(t), "token");
   const node = await FakeNode.start(t);

@@ -13,17 +13,19 @@ const head = { app: "a", type: "Flow", phase: "running", version: 1, error: "" }
 
 function appOf(name: string, result: z.ZodType = z.object({ cents: z.int() })): App {
   return new App("a").workflow(Flow, async (w) => {
-    await w.run(w.version < 2 ? name : "later", () => assert.fail(), { result });
+    await w.options({ result }).step(w.version < 2 ? name : "later", () => assert.fail());
     await w.signal("go");
-    await w.run("last", () => assert.fail());
+    await w.step("last", () => assert.fail());
   });
 }
 
-async function fileOf(t: TestContext, runs: unknown[], isUtf16 = false): Promise<string> {
+async function fileOf(
+  t: TestContext, runs: unknown[], mark = "", encoding: BufferEncoding = "utf8",
+): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), "troupe-"));
   t.after(() => rm(folder, { recursive: true }));
   const text = runs.map((run) => `${JSON.stringify(run)}\r\n`).join("");
-  await writeFile(join(folder, "runs"), isUtf16 ? Buffer.from(`\ufeff${text}`, "utf16le") : text);
+  await writeFile(join(folder, "runs"), mark + text, encoding);
   return join(folder, "runs");
 }
 
@@ -51,7 +53,7 @@ test("live and released runs that the code no longer fits are listed", async (t)
 
 test("a stuck run is checked with the version that it takes when it is resumed", async (t) => {
   const app = new App("a", { version: 2 }).workflow(Flow, async (w) => {
-    await w.run(w.key === "older" && w.version > 1 ? "later" : "pay", () => assert.fail());
+    await w.step(w.key === "older" && w.version > 1 ? "later" : "pay", () => assert.fail());
     if (w.key !== "older" && w.version < 2) throw new Error("boom");
   });
   const records = [
@@ -67,9 +69,19 @@ test("a stuck run is checked with the version that it takes when it is resumed",
 
 test("a run that cannot be checked is listed, and another file is an error", async (t) => {
   const runs = [{ app: "b" }, { type: "Gone" }, {}, { state: { journal: "{" } }];
-  const path = await fileOf(t, runs.map((run) => ({ ...head, key: "r", ...run })), true);
+  const path = await fileOf(t, runs.map((run) => ({ ...head, key: "r", ...run })));
   const listed = await checkRuns(appOf("pay"), path);
   assert.deepEqual(listed.map(({ reason }) => /app b|no workflow|cannot be/.exec(reason)?.[0]),
     ["app b", "no workflow", "cannot be", "cannot be"]);
   await assert.rejects(checkRuns(appOf("pay"), await fileOf(t, [1])), /runs:1 is not a line/);
+});
+
+test("an export is UTF-8 with or without a byte order mark, and nothing else", async (t) => {
+  const check = async (key: string, mark: string, encoding?: BufferEncoding) =>
+    checkRuns(appOf("pay"), await fileOf(t, [{ ...head, key }], mark, encoding));
+  for (const mark of ["", "\ufeff"]) {
+    assert.equal((await check("é\u2028…", mark))[0]?.key, "é\u2028…");
+    await assert.rejects(check("r", mark, "utf16le"), /runs:1 is not UTF-8 text; save it as/);
+  }
+  await assert.rejects(check("é", "", "latin1"), /runs:1 is not UTF-8 text; save it as/);
 });
