@@ -33,10 +33,7 @@ const addOne = (value) => value + 1;
 const input = z.object({ value: z.int(), steps: z.int() });
 
 app.workflow(workflow("chain", { input, result: z.int() }), async (w, { value, steps }) => {
-  for (let i = 0; i < steps; i++) {
-    const before = value;
-    value = await (w.step ? w.step("add_one", addOne, before) : w.run("add_one", () => before + 1));
-  }
+  for (let i = 0; i < steps; i++) value = await w.step("add_one", addOne, value);
   return value;
 });
 

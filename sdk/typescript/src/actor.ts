@@ -170,16 +170,6 @@ export class Actor<D extends ActorDeclaration = ActorDeclaration> {
     throw new TypeError(`${this.name} has no "${name}" in ${kinds.join(" or ")}`);
   }
 
-  /** @internal For an app that an earlier release has registered; see `isGenerated`. */
-  freezeDefaults(freezes: boolean): void {
-    const change = (codec: Codec): Codec => codec.freezing(freezes);
-    [this.state, this.event] = [change(this.state), change(this.event)];
-    this.tables = this.tables.map((table) => ({ ...table, value: change(table.value) }));
-    for (const [name, { kind, params, result }] of this.messages) {
-      this.messages.set(name, { kind, params: change(params), result: change(result) });
-    }
-  }
-
   /** @internal Decodes the result of a handler. `decode` reads what its schema has. */
   decodeResult(_name: string, json: unknown, decode: (known: unknown) => unknown): unknown {
     return decode(json);

@@ -11,6 +11,6 @@ export type { ReadonlyTable, Table } from "./worker/tables.js";
 export type { Worker, WorkerOptions } from "./worker/worker.js";
 export type {
   Attempt, BaseStep, Cancellation, ErrorClass, FunctionStep, Limit, OtherRun, RetryOptions,
-  RunOptions, Step, StepOptions, StepStarter, UndoableStep, UndoAttempt, WorkflowContext,
+  Step, StepOptions, StepStarter, UndoAttempt, WorkflowContext,
 } from "./workflow/context.js";
 export { attempt, currentWorkflow } from "./workflow/live/scope.js";

@@ -78,18 +78,15 @@ app.actor(Stock, { reserve: () => "yes" });
 
 app.workflow(Trip, async (w, input) => {
   typeOf(input).is<{ guest: string }>();
-  typeOf(await w.run("a", () => Promise.resolve({ id: 1 }))).is<{ id: number }>();
-  typeOf(await w.run("b", () => new Date(), { result: z.date() })).is<Date>();
+  typeOf(await w.step("a", () => Promise.resolve({ id: 1 }))).is<{ id: number }>();
   typeOf(await w.call(Stock, "a", "reserve", { count: 1 })).is<boolean>();
   typeOf(await w.signal("approve").within(1)).is<{ ok: boolean } | undefined>();
   typeOf(await w.child(Trip, "b", input)).is<string>();
-  typeOf(await w.run("c", () => 1).undo(({ result }) => typeOf(result).is<number | undefined>()))
-    .is<number>();
-  typeOf(await w.run("d", () => 1).catch(() => "none")).is<number | string>();
+  typeOf(await w.step("d", () => 1).catch(() => "none")).is<number | string>();
   typeOf(await w.shielded(() => w.sleep(1))).is<null>();
   w.call(Stock, "a", "reserve", { count: 1 }).undo(Stock, "a", "reserve", { count: -1 });
   // @ts-expect-error The params of an undo call are required too.
-  w.run("e", () => 1).undo(Stock, "a", "reserve");
+  w.step("e", () => 1).undo(Stock, "a", "reserve");
   const reserve = (guest: string, nights = 1) => Promise.resolve({ guest, nights });
   typeOf((await w.step("f", reserve, "Ann", 2).undo(reserve, "Ann")).nights).is<number>();
   typeOf(await w.options({ result: z.date() }).step("g", () => new Date())).is<Date>();
@@ -99,7 +96,7 @@ app.workflow(Trip, async (w, input) => {
   w.step("i", reserve, 2);
   // @ts-expect-error An argument is missing.
   w.step("j", reserve, "Ann").cleanup(reserve);
-  const child = w.child(Trip, "c", input).undoOptions();
+  const child = w.child(Trip, "c", input);
   typeOf(await child.undo(reserve, "Ann").within(1)).is<string | undefined>();
   // @ts-expect-error An ordinary function does not get the attempt.
   child.undo(({ key }: { key: string }) => key);

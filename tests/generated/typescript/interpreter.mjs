@@ -30,8 +30,6 @@ export async function request(run, step, declines = false, { key = "", undoneKey
 }
 
 const keyedRequest = (run, step, declines) => request(run, step, declines, troupe.attempt());
-/** For `w.run`. */
-const actionOf = (run, step) => (attempt) => request(run, step, false, attempt);
 
 function optionsOf({ options = {} }) {
   const named = Object.entries(options).map(([name, value]) => [OPTIONS[name], value]);
@@ -118,7 +116,6 @@ export async function interpret(code, w, flow) {
     effect(s) {
       const options =
         { ...optionsOf(s), ...s.limited && { limit: { ...code.limit, key: s.limit_key } } };
-      if (s.earlier) return w.run(s.id, actionOf(w.key, s.id), options);
       return w.options({ ...options, rejects: [Declined] })
         .step(s.id, code.request, w.key, s.id, "rejects" in s);
     },
@@ -201,7 +198,6 @@ export async function interpret(code, w, flow) {
   function addUndo(step, undo, id) {
     const method = undo.cleanup ? "cleanup" : "undo";
     if (undo.handler) step[method](...message({ ...undo, id }));
-    else if (undo.earlier) step.undo(actionOf(w.key, id), optionsOf(undo));
     else step.undoOptions(optionsOf(undo))[method](code.request, w.key, id);
   }
 

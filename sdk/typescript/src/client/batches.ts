@@ -119,9 +119,9 @@ export class Batches {
   }
 }
 
-/** An older node does, and so may a proxy. */
+/** A proxy may. A node does so only for large headers, of which a single call may have more. */
 function rejectsRoute(status: number, error: TroupeError): boolean {
-  if (!(error instanceof ForeignError)) return [404, 405, 431].includes(status);
+  if (!(error instanceof ForeignError)) return status === 431;
   return status === 501 || (status < 500 && status !== 408 && status !== 429);
 }
 

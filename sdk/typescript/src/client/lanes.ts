@@ -63,7 +63,6 @@ export class Lanes {
 /** Whether an earlier attempt could run with the positions that have got this stale result. */
 export function couldRun(positions: readonly number[], [shard, count]: Position,
                          body: unknown): boolean {
-  // An older node does not say.
   if ((body as { has_position?: boolean } | undefined)?.has_position === false) return false;
   return positions.length === count ? positions[shard] !== 0 : positions.some(Boolean);
 }

@@ -22,7 +22,7 @@ export interface CallOptions extends RequestOptions {
 export interface StartOptions extends CallOptions {
   /**
    * Begins a new run if the key's earlier run has ended. The call then returns whether a run has
-   * begun. Needs feature level 6.
+   * begun.
    */
   reuseKey?: boolean;
 }
@@ -295,18 +295,9 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
     suffix: string, body: string, { reuseKey, ...options }: StartOptions,
   ): Promise<boolean | undefined> {
     const name = `${reuseKey ? "start-again" : "start"}${suffix}`;
-    try {
-      const { json } = await this.postText(name, body, true, options);
-      this.#hasStarted = true;
-      return reuseKey ? (json as { started: boolean }).started : undefined;
-    } catch (cause) {
-      // As a node of an earlier release responds.
-      const unknown = `'${name}' is unknown`;
-      if (!(cause instanceof TroupeError && cause.message.includes(unknown))) throw cause;
-      const advice =
-        reuseKey ? "reuseKey needs feature level 6" : "startAndSignal needs feature level 5";
-      throw new TroupeError(cause.code, `${cause.message}; ${advice}`);
-    }
+    const { json } = await this.postText(name, body, true, options);
+    this.#hasStarted = true;
+    return reuseKey ? (json as { started: boolean }).started : undefined;
   }
 
   async cancel(options?: CallOptions): Promise<void> {

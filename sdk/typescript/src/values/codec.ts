@@ -54,12 +54,11 @@ export class Codec {
   readonly #mayDrop: boolean;
   readonly #hasUntyped: boolean;
 
-  /** With `freezes`, it takes a default that changes slowly for a constant. */
-  constructor(schema: z.ZodType, readonly path: string, readonly freezes = false) {
+  constructor(schema: z.ZodType, readonly path: string) {
     if (!(schema instanceof z.core.$ZodType)) {
       throw new TypeError(`${path} must be a Zod 4 schema, such as z.object({ ... })`);
     }
-    const builder = new FormatBuilder("usual", freezes);
+    const builder = new FormatBuilder();
     try {
       this.#format = builder.build(schema, path);
       this.#hasCodecs = hasCodecs(schema, path);
@@ -84,10 +83,6 @@ export class Codec {
 
   get isStruct(): boolean {
     return typeof this.type === "object" && "struct" in this.type;
-  }
-
-  freezing(freezes: boolean): Codec {
-    return new Codec(this.#schema, this.path, freezes);
   }
 
   /** The JSON text of a value that was never set. */
@@ -188,7 +183,7 @@ export class Codec {
 
   #formatFor(purpose: Purpose): Format {
     return (this.#others[purpose] ??=
-      new FormatBuilder(purpose, this.freezes).build(this.#schema, this.path));
+      new FormatBuilder(purpose).build(this.#schema, this.path));
   }
 
   #readInput(json: unknown, format = this.#format): unknown {

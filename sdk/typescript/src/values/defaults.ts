@@ -43,12 +43,12 @@ function readsClockOrRandom(body: () => unknown): boolean {
 
 /**
  * `make` returns the default as JSON. Zod hides whether it calls a function for that, and two calls
- * of one that reads the clock usually give the same value. Earlier releases froze such a value.
+ * of one that reads the clock usually give the same value.
  */
-export function isGenerated(make: () => string, freezes: boolean): boolean {
+export function isGenerated(make: () => string): boolean {
   const text = make();
   // `.default(Date.now)` holds the original function, so only its value shows the clock.
   const time = /"\$date":("[^"]*")/.exec(text)?.[1] ?? text;
   const isNow = Math.abs(+new Date(JSON.parse(time) as string) - Date.now()) < 1000;
-  return isNow || text !== make() || (!freezes && readsClockOrRandom(make));
+  return isNow || text !== make() || readsClockOrRandom(make);
 }

@@ -233,7 +233,7 @@ export class FormatBuilder {
   /** The objects around the current schema, which it may refer to. */
   readonly #open = new Map<Schema, Format>();
 
-  constructor(readonly purpose: Purpose = "usual", readonly freezes = false) {}
+  constructor(readonly purpose: Purpose = "usual") {}
 
   /** `path` says where the schema is, such as "Seat.hold.guest". */
   build(schema: Schema, path: string): Format {
@@ -350,7 +350,7 @@ export class FormatBuilder {
       else members.push(member);
       defaults.push(() => {
         const { format } = member;
-        settleDefault(member, former ?? declared, place, this);
+        settleDefault(member, former ?? declared, place, this.purpose);
         this.hasNullish ||= member.isNullish ?? false;
         this.generates ||= member.format !== format;
         const { default: text, format: { type, jsonSchema } } = member;
@@ -367,9 +367,7 @@ export class FormatBuilder {
 }
 
 /** The cluster has null in place of a default that is not constant, and reading replaces it. */
-function settleDefault(
-  member: Member, schema: Schema, path: string, { purpose, freezes }: FormatBuilder,
-): void {
+function settleDefault(member: Member, schema: Schema, path: string, purpose: Purpose): void {
   const parsed = z.safeParse(schema, undefined);
   if (!parsed.success) return;
   const { format } = member;
@@ -382,7 +380,7 @@ function settleDefault(
   member.isNullish = purpose !== "compared" && allowsNull && parsed.data === undefined &&
     schema._zod.optin === "optional";
   member.default = format.write(generate(), 0);
-  if (!isGenerated(() => format.write(generate(), 0), freezes)) return;
+  if (!isGenerated(() => format.write(generate(), 0))) return;
   const read = (json: unknown): unknown => {
     if (purpose === "compared") return null;
     if (json !== null) return format.read(json);

@@ -3,9 +3,9 @@
 
 import { isPlainObject } from "./json.js";
 
-/** Shared by the objects of one value. "unknown": the node has not sent the values. */
+/** Shared by the objects of one value. */
 export interface RetiredValues {
-  are: "shown" | "unknown" | "hidden";
+  are: "shown" | "hidden";
 }
 
 let reading: RetiredValues | undefined;
@@ -40,9 +40,7 @@ export function addRetired(object: object, name: string, read: () => unknown): v
     configurable: true,
     get() {
       if (validations > 0 || values.are === "hidden") return undefined;
-      if (values.are === "shown") return (known ??= { value: withRetired(values, read) }).value;
-      throw new Error(`migrate uses the retired field ${name}, but a node of an earlier release ` +
-        "sends no retired fields; upgrade every node");
+      return (known ??= { value: withRetired(values, read) }).value;
     },
     // Validation then rejects it.
     set(this: object, value: unknown) {

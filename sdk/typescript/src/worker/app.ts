@@ -10,7 +10,6 @@ import type { InputOut, OutcomeIn, Workflow, WorkflowDeclaration } from "../work
 import { implementWorkflow } from "../workflow/code.js";
 import type { Cancellation, WorkflowContext, WorkflowFunction } from "../workflow/context.js";
 import type { Context, QueryContext, Response } from "./context.js";
-import { FatalError } from "./link.js";
 import { locationIn } from "./location.js";
 import { escapingLogger } from "./log.js";
 import { registrationOf } from "./registration.js";
@@ -136,8 +135,7 @@ export class App {
 
   /** Registers the app and serves it in the background. Waits for as long as no node responds. */
   async start(options: WorkerOptions = {}): Promise<Worker> {
-    const worker = await Worker.start(this.program(), options)
-      .catch((error: unknown) => this.#startFrozen(options, error));
+    const worker = await Worker.start(this.program(), options);
     const log = escapingLogger(options.logger);
     void worker.stopped
       .catch((error: unknown) => log.error(`troupe: ${this.name} stopped: ${messageOf(error)}`))
@@ -175,22 +173,6 @@ export class App {
       workflow_retention_ms: workflowRetentionMs,
     });
     return { name: this.name, version, shards, ...registration, types: new Map(this.#types) };
-  }
-
-  /** The cluster may have a generated default as the constant that an earlier SDK took it for. */
-  async #startFrozen(options: WorkerOptions, rejection: unknown): Promise<Worker> {
-    if (!(rejection instanceof FatalError)) throw rejection;
-    const { schema } = this.program();
-    for (const { type } of this.#types.values()) type.freezeDefaults(true);
-    const frozen = this.program();
-    const worker = frozen.schema !== schema && await Worker.start(frozen, options).catch(() => {});
-    if (!worker) {
-      for (const { type } of this.#types.values()) type.freezeDefaults(false);
-      throw rejection;
-    }
-    escapingLogger(options.logger).warn("troupe: a generated default stays frozen, as an earlier " +
-      `SDK registered it; write that value as a literal. ${rejection.message}`);
-    return worker;
   }
 
   #add(implementation: Implementation): void {

@@ -58,7 +58,7 @@ export interface Context<D> extends QueryContext<D> {
 
   /**
    * Sends a message to an actor of this app. For a workflow's `start`, `reuseKey` replaces a run
-   * that has ended, as for a nightly job. That needs feature level 7.
+   * that has ended, as for a nightly job.
    */
   send<T extends ActorDeclaration, N extends Commands<T>>(
     type: Actor<T>, key: string, name: N,

@@ -34,6 +34,11 @@ export class Rejection extends TroupeError {}
 /** From a node or a proxy. */
 export class TooLarge extends TroupeError {}
 
+export function olderCluster(): FatalError {
+  return new FatalError("refused", "the cluster is older than 0.6.0, or its upgrade is not " +
+    "finished; upgrade every node, then run troupectl finish-upgrade");
+}
+
 export class Link {
   readonly #worker: string;
   readonly #choice: NodeChoice<Connection>;
@@ -42,7 +47,6 @@ export class Link {
   readonly #turnsPath: string;
   readonly #app: Registration & { name: string };
   readonly #keepsRuns: boolean;
-  readonly #hasTypes: boolean;
   readonly #warn: (text: string) => void;
   readonly #allowancesMs = { small: ALLOWANCE_MS, large: ALLOWANCE_MS };
   #registration = "";
@@ -69,7 +73,6 @@ export class Link {
     this.#turnsPath = `${this.#path}/turns?${hints}`;
     this.#app = app;
     this.#keepsRuns = options.keepRuns ?? false;
-    this.#hasTypes = Boolean(types);
     this.#warn = warn;
   }
 
@@ -100,42 +103,32 @@ export class Link {
   register(node: Connection): Promise<void> {
     // Without the previous registration, a repeat would undo a removal of the app.
     const previous = this.#registration && `"previous":${JSON.stringify(this.#registration)},`;
-    const path = `${this.#path}?worker=${encodeURIComponent(this.#worker)}` +
-      (this.#keepsRuns ? "&keep_runs=true" : "") + (this.#hasTypes ? "&filters_types=true" : "");
+    const path = `${this.#path}?worker=${encodeURIComponent(this.#worker)}&filters_types=true` +
+      (this.#keepsRuns ? "&keep_runs=true" : "");
     const { schema, jsonSchemas, hasWorkflows } = this.#app;
-    const put = async (schemas: string, live: string): Promise<unknown> => {
+    const live = hasWorkflows ? '"live_runs":true,' : "";
+    const put = async (schemas: string): Promise<unknown> => {
       try {
         const body = `{${previous}${schemas}${live}${schema.slice(1)}`;
         return await this.#send(node, "PUT", path, body, previous ? ALLOWANCE_MS : REGISTRATION_MS);
       } catch (error) {
-        // A node of an earlier release rejects both members. The schemas only serve OpenAPI.
         const { code, message } = error instanceof TroupeError ? error : { code: "", message: "" };
         if (code !== "invalid_argument" && code !== "too_large") throw error;
-        if (live && /live_runs\W+is unknown/.test(message)) return put(schemas, "");
-        if (message.includes(".tables: is unknown")) {
-          throw new FatalError("refused", `${node.endpoint} runs an earlier release, and tables ` +
-            "need feature level 4. Upgrade every node, then run troupectl finish-upgrade");
-        }
-        if (schemas) return put("", live);
+        if (/\b(live_runs|tables)\W+is unknown/.test(message)) throw olderCluster();
+        // The schemas may be too large, and only serve OpenAPI.
+        if (schemas) return put("");
         throw error;
       }
     };
-    const schemas = jsonSchemas ? `"json_schemas":${jsonSchemas},` : "";
-    return (this.#registering ??= put(schemas, hasWorkflows ? '"live_runs":true,' : "")
+    return (this.#registering ??= put(jsonSchemas ? `"json_schemas":${jsonSchemas},` : "")
       .then((json) => {
-        const { registration, warning, exact_json: isExact, live_runs: isLive = false } = json as {
-          registration: string; warning?: string; exact_json?: boolean; live_runs?: boolean;
+        const { registration, warning, filters_types: filters, live_runs: isLive } = json as {
+          registration: string; warning?: string; filters_types?: boolean; live_runs?: boolean;
         };
-        if (this.#hasTypes && !(json as { filters_types?: boolean }).filters_types) {
-          throw new FatalError("refused", "types needs feature level 5. Upgrade every node, " +
-            "then run troupectl finish-upgrade");
-        }
-        this.hasLiveRuns = isLive;
+        // A response names no release. This is the newest member that every app can ask for.
+        if (!previous && !filters) throw olderCluster();
+        this.hasLiveRuns = isLive ?? false;
         if (warning) this.#warn(warning);
-        if (!previous && !isExact && this.#app.hasNullish) {
-          this.#warn("until the cluster has feature level 4, an absent field that may be null " +
-            "arrives as null, so a partial update overwrites it");
-        }
         this.#registration = registration;
         this.#head = JSON.stringify({ worker: this.#worker, registration }).slice(0, -1);
       })

@@ -61,7 +61,7 @@ export interface RunRecord {
   left_work?: boolean;
 }
 
-/** The highest feature level whose runs this SDK can replay. */
+/** The feature level of the records that this SDK writes, which the cluster must have reached. */
 export const SDK_LEVEL = 7;
 
 export type FailureCause = "error" | "timeout" | "lost" | "not_begun";

@@ -23,11 +23,9 @@ function fieldsOf(fields: WireFields, mayRequire: boolean): object {
 class Structs {
   readonly all = new Map<string, object>();
   readonly jsonSchemas = new Map<string, object>();
-  hasNullish = false;
 
   /** Adds the structs that a type refers to, and returns it. */
   type(codec: Codec, place: string): unknown {
-    this.hasNullish ||= codec.hasNullish;
     if (codec.jsonSchema) this.jsonSchemas.set(place, codec.jsonSchema);
     for (const [name, fields] of codec.structs) this.#add(name, fields, codec);
     return codec.type;
@@ -35,7 +33,6 @@ class Structs {
 
   /** The same for a state or message, whose own fields are listed in place. */
   fields(codec: Codec, place: string, mayRequire: boolean): object {
-    this.hasNullish ||= codec.hasNullish;
     const [own, fields] = codec.structs.at(-1) ?? ["", {}];
     const isRecursive = JSON.stringify(codec.structs).includes(`{"struct":"${own}"}`);
     for (const [name, inner] of codec.structs) {
@@ -70,7 +67,6 @@ function handlersOf(type: Actor, structs: Structs): object {
   }]));
 }
 
-/** Undefined without any, because a node of an earlier release rejects the member. */
 function tablesOf({ name: actor, tables }: Actor, structs: Structs): object | undefined {
   if (tables.length === 0) return undefined;
   return Object.fromEntries(tables.map(({ name, hasIntegerKeys, value }) => [name, {
@@ -84,8 +80,6 @@ export interface Registration {
   schema: string;
   /** Its member `json_schemas`, if there are any. */
   jsonSchemas?: string;
-  /** A field keeps null and absent apart. */
-  hasNullish?: boolean;
   hasWorkflows?: boolean;
   /** The workflows whose starts and signals this worker validates. */
   checked?: string;
@@ -105,9 +99,8 @@ export function registrationOf(types: Implementation[], members: object): Regist
     is_workflow: type instanceof Workflow,
     timeout_ms: timeoutMs,
   }]));
-  const { all, jsonSchemas, hasNullish } = structs;
+  const { all, jsonSchemas } = structs;
   return {
-    hasNullish,
     checked: checkedWorkflows(types),
     hasWorkflows: Object.values(actors).some((type) => type.is_workflow),
     schema: writeJson({ ...members, actors, structs: Object.fromEntries(all) }),

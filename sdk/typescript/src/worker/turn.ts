@@ -187,7 +187,7 @@ export class TurnRun implements TurnScope {
   #migrate(c: ItemContext): unknown {
     const { state_with_retired: whole, state_version: from } = this.turn;
     const codec = this.type.state;
-    const retired: RetiredValues = { are: whole === undefined ? "unknown" : "shown" };
+    const retired: RetiredValues = { are: "shown" };
     if (codec.hasRetired) {
       const json = whole === undefined ? parseJson(this.#saved ?? "") : structuredClone(whole);
       c.state = codec.readWithRetired(json, retired);

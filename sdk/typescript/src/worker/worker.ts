@@ -15,11 +15,11 @@ import { guardClients } from "./client-use.js";
 import type { Logger } from "./context.js";
 import type { Connection } from "./http.js";
 import { type LeaseList, partOf, RENEW_MS } from "./lease-list.js";
-import { FatalError, Link, Rejection, TooLarge } from "./link.js";
+import { FatalError, Link, olderCluster, Rejection, TooLarge } from "./link.js";
 import { escapingLogger } from "./log.js";
 import { type Finished, finishedMember, Outbox } from "./outbox.js";
 import { type Platform, realPlatform } from "./platform.js";
-import type { ExchangeResponse } from "./protocol.js";
+import { SDK_LEVEL, type ExchangeResponse } from "./protocol.js";
 import type { Registration } from "./registration.js";
 import { listOfTypes, type ServedTypes } from "./served-types.js";
 import { RowCache } from "./row-cache.js";
@@ -231,7 +231,7 @@ export class Worker {
     }
     if (hasWorkflows) {
       this.#log.info(`troupe: version ${version} of ${name} keeps the earlier workflow engine; ` +
-        "raise the version at feature level 4 to get live runs");
+        "raise the version to get live runs");
     }
     return true;
   }
@@ -562,6 +562,8 @@ export class Worker {
       const code = this.#program.types.get(turn.type);
       if (!code) throw new FatalError("internal", `got a turn of the unknown type ${turn.type}`);
       if ("run" in turn) {
+        const [first] = turn.run.records ?? [];
+        if (first?.kind === "start" && (first.level ?? 0) < SDK_LEVEL) throw olderCluster();
         if (code.workflow) this.#runs.accept(turn, code.workflow, !this.#isStopping);
         continue;
       }

@@ -16,7 +16,7 @@ import type { Wait } from "./live/waits.js";
 /** Lets a simulation see and change what live runs do. All guessing at mistakes is behind it. */
 export interface Probe {
   /** In place of the effect's action. */
-  attempt(step: EffectStep, attempt: UndoAttempt<unknown>, effect: Effect): unknown;
+  attempt(step: EffectStep, attempt: UndoAttempt<unknown>): unknown;
   /** The function must wait, or has ended. Returns true if this has begun a slice. */
   review(execution: Execution): boolean;
   /** Fails the test, for a mistake that a real worker only logs. */
@@ -92,8 +92,8 @@ export function divergence(difference: string): string {
 }
 
 export function needsLiveRuns(feature: string): TypeError {
-  return new TypeError(`${feature} needs live runs, which a run has only if it starts under an ` +
-    "app version that this SDK first registered at feature level 4; raise the app's version");
+  return new TypeError(`${feature} needs live runs, but this version of the app is on the ` +
+    "earlier workflow engine; raise the app's version");
 }
 
 /** The end of a step that has given a result. */

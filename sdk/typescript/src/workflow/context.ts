@@ -20,22 +20,21 @@ type Commands<D> = Names<D, "api" | "internal">;
  * RunCancelled or Cancelled. Steps that start before the first `await` run in parallel.
  */
 export interface BaseStep<T> extends Pick<Promise<T>, "then" | "catch" | "finally"> {
-  /** Like `undo`, but it also runs after success and before `restart`. */
-  cleanup<A extends unknown[]>(fn: (...args: A) => unknown, ...args: A): this;
-  cleanup<D extends ActorDeclaration, N extends Commands<D>>(
-    type: Actor<D>, key: string, name: N, ...args: Args<D, N>
-  ): this;
-}
-
-/** A step whose `undo` takes an ordinary function and its arguments, as `w.step` does. */
-export interface UndoableStep<T> extends BaseStep<T> {
   /**
    * Registers a function that undoes this step if the run fails or is cancelled. It also runs if
    * this step's outcome is unknown, but not if this step has failed or never began.
+   *
+   * @example
+   * await w.child(Trip, key, input).undo(apologize, guest);
    */
   undo<A extends unknown[]>(fn: (...args: A) => unknown, ...args: A): this;
   /** The same with a call, which takes the arguments of `w.call`. */
   undo<D extends ActorDeclaration, N extends Commands<D>>(
+    type: Actor<D>, key: string, name: N, ...args: Args<D, N>
+  ): this;
+  /** Like `undo`, but it also runs after success and before `restart`. */
+  cleanup<A extends unknown[]>(fn: (...args: A) => unknown, ...args: A): this;
+  cleanup<D extends ActorDeclaration, N extends Commands<D>>(
     type: Actor<D>, key: string, name: N, ...args: Args<D, N>
   ): this;
   /** Sets the options of the functions that a later `undo` or `cleanup` gets. */
@@ -43,7 +42,7 @@ export interface UndoableStep<T> extends BaseStep<T> {
 }
 
 /** A step of `w.step`. */
-export interface FunctionStep<T> extends UndoableStep<T> {
+export interface FunctionStep<T> extends BaseStep<T> {
   /**
    * Waits for at most this long, and gives `undefined` after that. The step goes on. A result of
    * `undefined` becomes null here.
@@ -60,19 +59,6 @@ export interface FunctionStep<T> extends UndoableStep<T> {
 export interface Step<T> extends BaseStep<T> {
   /** Waits for at most this long, and gives `undefined` after that. The step goes on. */
   within(ms: number): Promise<T | undefined>;
-  /** Registers an action, as `w.run` takes it, that undoes this step if the run fails. */
-  undo(action: (attempt: UndoAttempt<T>) => unknown, options?: RunOptions): Step<T>;
-  /** The same with a call, which takes the arguments of `w.call`. */
-  undo<D extends ActorDeclaration, N extends Commands<D>>(
-    type: Actor<D>, key: string, name: N, ...args: Args<D, N>
-  ): Step<T>;
-  /**
-   * A later `undo` or `cleanup` takes an ordinary function, and runs it with these options.
-   *
-   * @example
-   * await w.child(Trip, key, input).undoOptions().undo(apologize, guest);
-   */
-  undoOptions(options?: StepOptions): UndoableStep<T> & Pick<Step<T>, "within">;
 }
 
 /** One attempt of a step's function, which gets it from `attempt()`. */
@@ -96,7 +82,7 @@ export interface UndoAttempt<T> extends Attempt {
 }
 
 export interface RetryOptions {
-  /** Further attempts, however they end. `w.run` counts only exceptions. Default: no limit. */
+  /** Further attempts, however they end. Default: no limit. */
   retries?: number;
   /** The first pause, which doubles each time. Default: 1 s. */
   retryDelayMinMs?: number;
@@ -119,7 +105,9 @@ export interface Limit {
   perMs?: number;
 }
 
-export interface RunOptions extends RetryOptions {
+export type ErrorClass = abstract new (...args: never[]) => Error;
+
+export interface StepOptions extends RetryOptions {
   /** Limits one attempt, up to 24 hours. Default: the workflow's `stepTimeoutMs`. */
   timeoutMs?: number;
   /**
@@ -128,11 +116,6 @@ export interface RunOptions extends RetryOptions {
    */
   atMostOnce?: boolean;
   limit?: Limit;
-}
-
-export type ErrorClass = abstract new (...args: never[]) => Error;
-
-export interface StepOptions extends RunOptions {
   /**
    * These errors end the retries like a Reject, and the wait throws them again, with their message
    * and fields. The journal has the position in this list, so add new classes at its end.
@@ -193,15 +176,6 @@ export interface WorkflowContext<W> extends StepStarter {
     ): FunctionStep<z.output<S>>;
   };
   options(options: StepOptions): StepStarter;
-  /** The earlier form of `step`. Each attempt sees the variables as they were at this call. */
-  run<S extends z.ZodType>(
-    name: string,
-    action: (attempt: Attempt) => Given<S> | Promise<Given<S>>,
-    options: RunOptions & { result: S },
-  ): Step<z.output<S>>;
-  run<T>(
-    name: string, action: (attempt: Attempt) => T | Promise<T>, options?: RunOptions,
-  ): Step<T extends void ? null : T>;
   /** Calls or queries an actor of this app, exactly once. */
   call<D extends ActorDeclaration, N extends Commands<D> | Names<D, "queries">>(
     type: Actor<D>, key: string, name: N, ...args: Args<D, N>

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { test, type TestContext } from "node:test";
-import { App, Reject, StepFailed, workflow, type WorkflowContext } from "troupe";
+import { App, Reject, workflow, type WorkflowContext } from "troupe";
 import { Simulation } from "troupe/testing";
 import * as z from "zod";
 
@@ -38,9 +38,9 @@ test("the losers of earlier races take no signal from a later one, and log nothi
     (w) => w.signal("paid").within(99 * HOUR_MS).then((paid) => paid?.n),
     (w) => Promise.race([pay(w), w.sleep(99 * HOUR_MS)]),
     async (w) => {
-      await w.run("ask", () => 1);
+      await w.step("ask", () => 1);
       const n = await pay(w);
-      return w.run("receipt", () => n);
+      return w.step("receipt", () => n);
     },
   ];
   for (const branch of branches) {
@@ -121,13 +121,13 @@ test("a loser that adds to a total, or is awaited last, has swallowed nothing", 
 
 test("reminders and results that are no longer needed were not forgotten", async (t) => {
   assert.equal(await paidHourly(t, 1, (w) => {
-    const remind = async (ms: number) => [await w.sleep(ms), await w.run("remind", () => 1)];
+    const remind = async (ms: number) => [await w.sleep(ms), await w.step("remind", () => 1)];
     [1, 2 * HOUR_MS].forEach((ms) => void remind(ms));
     return pay(w);
   }), 1);
   assert.equal(await resultOf(t, async (w) => {
     const quotes = [1, 9].map(async (steps) => {
-      for (let n = 0; n < steps; n++) await w.run("ask", () => 1);
+      for (let n = 0; n < steps; n++) await w.step("ask", () => 1);
       return steps;
     });
     for (const quote of quotes) if (await quote < 5) return quote;
@@ -138,7 +138,7 @@ test("reminders and results that are no longer needed were not forgotten", async
 test("a cancellation may come before a late catch", async (t) => {
   class Declined extends Error {}
   const body: Body = async (w) => {
-    const branch = w.run("a", () => 1).then(() => Promise.reject(new Declined("declined")));
+    const branch = w.step("a", () => 1).then(() => Promise.reject(new Declined("declined")));
     await w.sleep(HOUR_MS);
     return branch.catch(() => "caught");
   };
@@ -152,17 +152,17 @@ test("a cancellation may come before a late catch", async (t) => {
 });
 
 test("a forgotten branch fails the simulation, and one in the background does not", async (t) => {
-  const ship = async (w: Context) => [await w.run("a", () => 1), await w.run("b", () => 1)];
-  const remind = async (w: Context) => [await w.sleep(HOUR_MS), await w.run("b", () => 1)];
+  const ship = async (w: Context) => [await w.step("a", () => 1), await w.step("b", () => 1)];
+  const remind = async (w: Context) => [await w.sleep(HOUR_MS), await w.step("b", () => 1)];
   const forgotten: Body[] = [
     (w) => Promise.resolve(void ship(w)),
     (w) => Promise.resolve([w, w].forEach((one) => void ship(one))),
     (w) => Promise.resolve([w, w].forEach((one) => void remind(one))),
-    (w) => ([w, w].forEach((one) => void ship(one)), w.run("z", () => 1)),
+    (w) => ([w, w].forEach((one) => void ship(one)), w.step("z", () => 1)),
   ];
   for (const body of forgotten) await assert.rejects(resultOf(t, body), /will never continue/);
   assert.equal(await resultOf(t, async (w) => {
-    void [remind(w), pay(w), w.run("c", () => 1).catch(() => 0)];
+    void [remind(w), pay(w), w.step("c", () => 1).catch(() => 0)];
     await Promise.all([ship(w), Promise.reject(new Reject("no"))]).catch(() => 0);
     return Promise.race([ship(w), Promise.resolve("first"), Promise.resolve("second")]);
   }), "first");
@@ -171,7 +171,7 @@ test("a forgotten branch fails the simulation, and one in the background does no
 test("a branch's declared error may be caught later, but must be caught", async (t) => {
   class Declined extends Error {}
   const body = (catches: boolean): Body => async (w) => {
-    const branch = w.run("a", () => 1).then(() => Promise.reject(new Declined("declined")));
+    const branch = w.step("a", () => 1).then(() => Promise.reject(new Declined("declined")));
     await w.sleep(1000);
     try {
       return catches && await branch;
@@ -184,7 +184,7 @@ test("a branch's declared error may be caught later, but must be caught", async 
 });
 
 test("a change through this or a wrapper fails the simulation once it matters", async (t) => {
-  const step = (w: Context, action: () => unknown) => w.run("a", () => action());
+  const step = (w: Context, action: () => unknown) => w.step("a", () => action());
   class Order {
     id = 0;
     readonly #ids: number[] = [];
@@ -193,11 +193,11 @@ test("a change through this or a wrapper fails the simulation once it matters", 
     }
     async go(w: Context, way: number) {
       await w.sleep(1);
-      if (way === 0) await w.run("a", () => ++this.id);
-      if (way === 1) await w.run("a", () => this.next());
+      if (way === 0) await w.step("a", () => ++this.id);
+      if (way === 1) await w.step("a", () => this.next());
       if (way === 2) await step(w, () => ++this.id);
       if (way === 3) await Promise.all([1, 2].map((n) => w.step("a", () => (this.id += n))));
-      if (way === 4) await w.run("a", () => this.#ids.push(1));
+      if (way === 4) await w.step("a", () => this.#ids.push(1));
       await step(w, () => this.id + this.#ids.length);
     }
   }
@@ -216,16 +216,6 @@ test("a change through this or a wrapper fails the simulation once it matters", 
   });
 });
 
-test("a simulation warns of a w.run that changes a copy of its variables", async (t) => {
-  const shared: number[] = [];
-  const { run, logged } = await simulate(t, (w) => {
-    const sent: number[] = [];
-    return Promise.all([1, 2].map((n) => w.run("a", () => shared.push(n) + sent.push(n))));
-  });
-  await run.result();
-  assert.match(logged(), /changes only a copy of sent/);
-});
-
 test("an action's helper may fill a cache", async (t) => {
   class Session {
     token: string | undefined;
@@ -236,7 +226,7 @@ test("an action's helper may fill a cache", async (t) => {
       return this.prices.get(item) ?? 0;
     }
     async go(w: Context) {
-      return await w.run("a", () => this.price("a")) + await w.run("b", () => this.price("a"));
+      return await w.step("a", () => this.price("a")) + await w.step("b", () => this.price("a"));
     }
   }
   assert.equal(await resultOf(t, (w) => new Session().go(w)), 6);
@@ -245,7 +235,7 @@ test("an action's helper may fill a cache", async (t) => {
 test("a generated default that an action captures fails the simulation", async (t) => {
   await assert.rejects(resultOf(t, (w) => {
     const order = z.object({ id: z.string().default(randomUUID) }).parse({});
-    return w.run("a", () => order.id.length);
+    return w.step("a", () => order.id.length);
   }), { name: "Nondeterminism" });
 });
 
@@ -254,7 +244,8 @@ class Refused extends Reject {
   url = new URL("a:b");
 }
 
-const refusal = (w: Context) => w.run("a", () => Promise.reject(new Refused("no")))
+const refusal = (w: Context, rejects = [Refused]) => w.options({ rejects })
+  .step("a", () => Promise.reject(new Refused("no")))
   .catch((thrown: unknown) => thrown) as Promise<Refused>;
 
 test("a step's error keeps its fields, and matches no class by its name", async (t) => {
@@ -262,7 +253,7 @@ test("a step's error keeps its fields, and matches no class by its name", async 
   const { sim, run } = await simulate(t, async (w) => {
     const error = await refusal(w);
     await pay(w);
-    return [+error.at, ...[Reject, StepFailed, namesake].map((type) => error instanceof type)];
+    return [+error.at, ...[Reject, Refused, namesake].map((type) => error instanceof type)];
   });
   await sim.advance(1000);
   sim.killWorker();
@@ -273,7 +264,7 @@ test("a step's error keeps its fields, and matches no class by its name", async 
 test("relying on what a step's error has lost fails only the simulation", async (t) => {
   let seen: unknown;
   await assert.rejects(
-    resultOf(t, async (w) => (seen = await refusal(w) instanceof Refused)), /option rejects/);
+    resultOf(t, async (w) => (seen = await refusal(w, []) instanceof Refused)), /option rejects/);
   assert.equal(seen, false);
   await assert.rejects(resultOf(t, async (w) => (seen = (await refusal(w)).url)), /reads url/);
   assert.equal(seen, undefined);
@@ -281,22 +272,15 @@ test("relying on what a step's error has lost fails only the simulation", async 
 
 test("a step's result keeps the order of its keys, and undefined in arrays", async (t) => {
   assert.deepEqual(await resultOf(t, async (w) => {
-    const plain = await w.run("a", () => ({ z: 1, a: 2 }));
-    const tagged = await w.run("b", () => ({ z: [undefined], a: 2 }));
+    const plain = await w.step("a", () => ({ z: 1, a: 2 }));
+    const tagged = await w.step("b", () => ({ z: [undefined], a: 2 }));
     await w.sleep(HOUR_MS);
     return [Object.keys(plain).join(), Object.keys(tagged).join(), typeof tagged.z[0]];
   }), ["z,a", "z,a", "undefined"]);
 });
 
-test("a step with a timeout and no retries must say whether it may be repeated", async (t) => {
-  const body = (atMostOnce?: boolean): Body => (w) =>
-    w.run("a", () => 1, { retries: 0, timeoutMs: 200, atMostOnce });
-  await assert.rejects(resultOf(t, body()), /add atMostOnce: true/);
-  assert.equal(await resultOf(t, body(false)), 1);
-});
-
 test("a cleanup that a cancellation skips is logged with the remedy", async (t) => {
-  const { run, logged } = await simulate(t, (w) => pay(w).finally(() => w.run("clean", () => 1)));
+  const { run, logged } = await simulate(t, (w) => pay(w).finally(() => w.step("clean", () => 1)));
   await run.cancel();
   await assert.rejects(run.result(), { message: "the run was cancelled" });
   assert.match(logged(), /skips effect clean.*w\.shielded.*habits\.test\.ts:\d+/);
@@ -307,9 +291,9 @@ test("a divergence after a bug under finally names that bug", async (t) => {
   const { run } = await simulate(t, async (w) => {
     try {
       if (isBroken) throw new TypeError("typo");
-      await w.run("pay", () => 1);
+      await w.step("pay", () => 1);
     } finally {
-      await w.run("release", () => 1);
+      await w.step("release", () => 1);
     }
   });
   await assert.rejects(run.result(), /typo/);

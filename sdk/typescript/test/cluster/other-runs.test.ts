@@ -1,4 +1,4 @@
-// How a run works with clients, actors and other runs from feature level 5.
+// How a run works with clients, actors and other runs.
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";

@@ -15,7 +15,7 @@ const Booking = workflow("Booking", {});
 const released: string[] = [];
 
 app.actor(Seat, { hold() {} }).workflow(Booking, async (w) => {
-  await w.call(Seat, "a1", "hold").undoOptions().undo((seat) => released.push(seat), "a1");
+  await w.call(Seat, "a1", "hold").undo((seat) => released.push(seat), "a1");
   throw new Reject("sold out");
 });
 
@@ -37,13 +37,6 @@ app.workflow(Races, async (w) => {
   for (let round = 0; round < 2; round++) await Promise.race([next(), w.sleep(1)]);
   for (const n of [1, 2]) w.send(Races, w.key, "go", { n });
   return Promise.race([Promise.all([next(), next()]), w.sleep(30_000)]);
-});
-
-app.workflow(workflow("Runs", { result: z.unknown() }), async (w) => {
-  let to = await w.run("find", () => "ann");
-  const sent = w.run("mail", () => to).catch(() => "failed");
-  to = "bob";
-  return sent;
 });
 
 await app.run();

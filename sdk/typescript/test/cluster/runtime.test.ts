@@ -3,12 +3,8 @@
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { createServer } from "node:http";
-import type { Profiler } from "node:inspector";
 import type { AddressInfo } from "node:net";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { test, type TestContext } from "node:test";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
@@ -18,14 +14,12 @@ import * as z from "zod";
 
 const runtime = process.env.WORKER_RUNTIME?.split(" ");
 
-/** Also returns the functions of the frozen folder that Node.js has called, and the log. */
-async function runOnWorker(t: TestContext, name: string): Promise<[unknown, string[], string]> {
+/** Also returns the worker's log. */
+async function runOnWorker(t: TestContext, name: string): Promise<[unknown, string]> {
   const cluster = await TestCluster.start({ nodes: 1 });
-  const folder = await mkdtemp(join(tmpdir(), "troupe-"));
   const [program = process.execPath, ...args] = runtime ?? [];
   const script = fileURLToPath(new URL("runtime-app.js", import.meta.url));
-  const coverage = runtime ? {} : { NODE_V8_COVERAGE: folder };
-  const env = { ...process.env, TROUPE_ENDPOINTS: cluster.endpoints.join(), ...coverage };
+  const env = { ...process.env, TROUPE_ENDPOINTS: cluster.endpoints.join() };
   const worker = spawn(program, [...args, script], { env, timeout: 120_000 });
   let log = "";
   worker.stderr.on("data", (text: Buffer) => {
@@ -35,7 +29,7 @@ async function runOnWorker(t: TestContext, name: string): Promise<[unknown, stri
   });
   t.after(() => {
     worker.kill(9);
-    return Promise.all([cluster.stop(), rm(folder, { recursive: true })]);
+    return cluster.stop();
   });
   const exit = once(worker, "exit");
   await Promise.race([once(worker.stdout, "data"), exit]);
@@ -45,27 +39,18 @@ async function runOnWorker(t: TestContext, name: string): Promise<[unknown, stri
   const result = await run.result({ timeoutMs: 60_000 });
   worker.kill();
   assert.deepEqual(await exit, [0, null]);
-  const texts = (await readdir(folder)).map((file) => readFile(join(folder, file), "utf8"));
-  return [result, (await Promise.all(texts))
-    .flatMap((text) => (JSON.parse(text) as Profiler.TakePreciseCoverageReturnType).result)
-    .flatMap(({ url, functions }) => (url.includes("/frozen/") ? functions.slice(1) : []))
-    .flatMap(({ functionName, ranges }) => (ranges[0]?.count ? functionName : [])), log];
+  return [result, log];
 }
 
-test("a worker with only w.step runs no frozen code, and loads no inspector", async (t) => {
-  const [result, called, log] = await runOnWorker(t, "Steps");
-  assert.deepEqual([result, called], [["acme", "caught", "a1", false], []]);
+test("a worker runs steps, and loads no inspector", async (t) => {
+  const [result, log] = await runOnWorker(t, "Steps");
+  assert.deepEqual(result, ["acme", "caught", "a1", false]);
   // The lease thread has its own modules. With the inspector, it would name the line.
   assert.match(log, /blocked for a second, .*TROUPE_BLOCKING_LINE/);
 });
 
 test("a branch that has lost its race leaves signals to later waits", async (t) => {
   assert.deepEqual((await runOnWorker(t, "Races"))[0], [1, 2]);
-});
-
-test("w.run sees the variables as they were on every runtime", async (t) => {
-  const [result, called] = await runOnWorker(t, "Runs");
-  assert.deepEqual([result, called.includes("startRun")], ["ann", !runtime]);
 });
 
 async function outcomesOf(port: number, ...timeoutsMs: number[]): Promise<unknown> {
@@ -81,7 +66,7 @@ test("a refused command is unreachable, unless a node got it before its crash", 
   let commands = 0;
   const node = createServer((request, response) => request.resume().on("end", () => {
     if (request.url === "/actors/v1") {
-      response.writeHead(405).end('{"code":"method_not_allowed","message":"","retriable":false}');
+      response.writeHead(405).end("Method Not Allowed");
     } else if (++commands < 3) {
       response.end(String(commands));
     } else {

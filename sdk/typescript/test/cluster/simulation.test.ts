@@ -13,7 +13,7 @@ import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { runInThisContext } from "node:vm";
-import { actor, App, Reject, workflow, type Client, type WorkflowContext } from "troupe";
+import { actor, App, attempt, Reject, workflow, type Client, type WorkflowContext } from "troupe";
 import { Simulation, TestCluster, type SimulationOptions } from "troupe/testing";
 import * as z from "zod";
 import { findSimulator } from "#lib/testing/server.js";
@@ -116,10 +116,10 @@ test("a wait that cannot end fails with the reason, and the simulation goes on",
 test("a step can be replaced, failed and repeated", async (t) => {
   const keys: string[] = [];
   const { sim, outcome } = await simulate(t, async (w) => [
-    await w.run("replaced", () => assert.fail()),
-    await w.run("flaky", ({ number }) => number),
-    await w.run("twice", ({ key }) => keys.push(key)),
-    await w.run("declined", () => assert.fail()).catch((error: Error) => error.name),
+    await w.step("replaced", () => assert.fail()),
+    await w.step("flaky", () => attempt().number),
+    await w.step("twice", () => keys.push(attempt().key)),
+    await w.step("declined", () => assert.fail()).catch((error: Error) => error.name),
   ]);
   sim.stub("replaced", async ({ run }) => (await sim.sleep(20_000), run));
   sim.failStep("flaky", { error: new Error("down"), times: 2 });
@@ -136,8 +136,11 @@ test("a step can be replaced, failed and repeated", async (t) => {
 
 test("a worker that wakes from a pause aborts its attempt", async (t) => {
   const signals: AbortSignal[] = [];
-  const { sim, run } = await simulate(t, (w) => w.run("a", ({ number, signal }) =>
-    (signals.push(signal), number > 1 ? "second" : once(signal, "abort").then(String))));
+  const { sim, run } = await simulate(t, (w) => w.step("a", () => {
+    const { number, signal } = attempt();
+    signals.push(signal);
+    return number > 1 ? "second" : once(signal, "abort").then(String);
+  }));
   await run.start({});
   await sim.until(() => signals.length > 0);
   const paused = sim.pauseWorker();
@@ -170,7 +173,7 @@ test("an old worker keeps its runs beside a new version, until it stops", async 
 test("after going back, a running step finishes and no other begins", async (t) => {
   const ended: string[] = [];
   const body: Body = async (w) => {
-    for (const name of "ab") await w.run(name, () => sim.sleep(5000).then(() => ended.push(name)));
+    for (const name of "ab") await w.step(name, () => sim.sleep(5000).then(() => ended.push(name)));
   };
   const { sim, run } = await simulate(t, body);
   const { world } = sim;
@@ -195,8 +198,8 @@ test("simulations with one seed have one history, also side by side", async (t) 
     const history: unknown[] = [];
     const { sim, outcome } = await simulate(t, (w) => Promise.all([1, 2, 3].map(async (n) => {
       await w.sleep(w.random() * 1000);
-      await w.run("a", async ({ key }) => {
-        if (history.push([n, key, Date.now()]) === 2) sim.killWorker();
+      await w.step("a", async () => {
+        if (history.push([n, attempt().key, Date.now()]) === 2) sim.killWorker();
         await sleep(Math.random() * 5);
       });
     })), { seed, nodes: 3 });
@@ -212,7 +215,7 @@ test("virtual time waits for real I/O, but not for a long real timer", async (t)
   const ended = new AbortController();
   t.after(() => ended.abort());
   const { outcome: sleeping } = await simulate(t,
-    (w) => w.run("a", () => sleep(HOUR_MS, undefined, ended)), { ioTimeoutMs: 60_000 });
+    (w) => w.step("a", () => sleep(HOUR_MS, undefined, ended)), { ioTimeoutMs: 60_000 });
   await assert.rejects(sleeping(), /step a .* real timer of 3600000 ms.*simulation\.test\.ts:\d+/);
   const server = createServer((_, response) => setTimeout(() => response.end("ok"), 60));
   await once(server.listen(0, "127.0.0.1"), "listening");
@@ -221,13 +224,13 @@ test("virtual time waits for real I/O, but not for a long real timer", async (t)
   const get = async () => (await fetch(url)).text();
   const once1ms = { timeoutMs: 1, atMostOnce: true };
   const { outcome } = await simulate(t,
-    async (w) => [await w.run("a", get, once1ms), await w.run("b", get, once1ms)],
+    async (w) => [await w.options(once1ms).step("a", get), await w.options(once1ms).step("b", get)],
     { ioTimeoutMs: 60_000 });
   assert.deepEqual(await outcome(), ["ok", "ok"]);
 });
 
 test("the time at a breakpoint does not count as a wait for real I/O", async (t) => {
-  const { outcome } = await simulate(t, (w) => w.run("a", async () => {
+  const { outcome } = await simulate(t, (w) => w.step("a", async () => {
     await sleep(1);
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 400);
     return sleep(10, "ok");
@@ -236,7 +239,7 @@ test("the time at a breakpoint does not count as a wait for real I/O", async (t)
 });
 
 test("a failed assertion in a handler or stub fails the test", async (t) => {
-  const first = await simulate(t, (w) => w.run("a", () => 1));
+  const first = await simulate(t, (w) => w.step("a", () => 1));
   first.sim.stub("a", () => assert.fail("wrong amount"));
   await assert.rejects(first.outcome(), { name: "AssertionError", message: "wrong amount" });
   const second = await simulate(t, () => Promise.resolve());
@@ -251,13 +254,13 @@ test("a function that a replay would not repeat fails the test with its line", a
     [async (w) => w.sleep(Date.now() > 0 ? 1 : 2), /calls Date.now\(\) outside a step/],
     [async (w) => [await w.sleep(1), new Date().getDay() > 9], /calls new Date\(\)/],
     [async (w) => w.sleep(Math.random() < 2 ? 1 : 2), /calls Math.random\(\)/],
-    [(w) => w.run(randomUUID(), () => 1), /calls randomUUID\(\)/],
-    [(w) => ((at) => w.run("a", () => at))(library()), /at is \d+, but.*It reaches Date/],
+    [(w) => w.step(randomUUID(), () => 1), /calls randomUUID\(\)/],
+    [(w) => ((at) => w.step("a", () => at))(library()), /at is \d+, but.*It reaches Date/],
     [(w) => w.sleep(++executions).then(), /step 1 \(sleep\) now has other arguments/],
     [async (w) => {
       const list: number[] = [];
-      await w.run("a", () => append(list));
-      await w.run("b", () => list.length);
+      await w.step("a", () => append(list));
+      await w.step("b", () => list.length);
     }, /for the step b, list is \[ 1 \], but \[\] in the replay/],
   ];
   for (const [body, cause] of cases) {
@@ -272,7 +275,7 @@ test("logging, defaults and a branch that fails early are no mistakes", async (t
   const { outcome } = await simulate(t, async (w) => {
     logger.info(`${new Date().toISOString()} (${Math.round(Date.now() / 1000)})`);
     console.log();
-    const early = (async () => w.run("a", () => Promise.reject(new Reject("no"))))();
+    const early = (async () => w.step("a", () => Promise.reject(new Reject("no"))))();
     await w.call(Job, "j", "run");
     await w.sleep(HOUR_MS);
     return early.catch(() => "caught");
@@ -284,7 +287,7 @@ test("a long run is not begun again for each step", async (t) => {
   let executions = 0;
   const { outcome } = await simulate(t, async (w) => {
     executions++;
-    for (let i = 0; i < 100; i++) await w.run("a", () => i);
+    for (let i = 0; i < 100; i++) await w.step("a", () => i);
   });
   await outcome();
   assert.ok(executions > 10 && executions < 30, `${executions} executions`);

@@ -51,7 +51,7 @@ test("each attempt gets the arguments and the context as they were at the call",
     const step = tenants.run("acme", () => w.step("send", send, batch).cleanup(send, batch));
     batch.push("b");
     await step;
-    return tenants.run("acme", async () => await w.run("old", () => tenants.getStore()));
+    return tenants.run("acme", async () => await w.step("last", () => tenants.getStore()));
   });
   assert.deepEqual([await run.result(), notes], ["acme", Array(4).fill("acme a")]);
   assert.equal((await run.call("steps")).steps[0]?.arguments, '[["a"]]');
@@ -226,23 +226,20 @@ const library = runInThisContext(
   "({ id: () => Math.random(), Client: class { calls = 0; get() { return ++this.calls; } } })",
   "node_modules/a.js") as { id(): number; Client: new () => { get(): number } };
 
-test("a simulation fails if a step of either method captures what a replay lacks", async (t) => {
-  for (const method of ["step", "run"] as const) {
-    const start = (w: Context, fn: () => unknown) => (w[method] as Context["step"])("a", fn);
-    await assert.rejects(resultOf(t, (w) => {
-      const key = library.id();
-      return start(w, () => key);
-    }), /for the step a, key is/);
-    await assert.rejects(resultOf(t, async (w) => {
-      let cents = 0;
-      await start(w, () => (cents = 500));
-      await start(w, () => cents);
-    }), /cents is 500, but 0 in the replay/);
-    await assert.rejects(resultOf(t, async (w) => {
-      let id = 0;
-      await start(w, () => (id = 7)).undo(() => id);
-    }), /for the step undo a, id is 7/);
-  }
+test("a simulation fails if a step captures what a replay lacks", async (t) => {
+  await assert.rejects(resultOf(t, (w) => {
+    const key = library.id();
+    return w.step("a", () => key);
+  }), /for the step a, key is/);
+  await assert.rejects(resultOf(t, async (w) => {
+    let cents = 0;
+    await w.step("a", () => (cents = 500));
+    await w.step("a", () => cents);
+  }), /cents is 500, but 0 in the replay/);
+  await assert.rejects(resultOf(t, async (w) => {
+    let id = 0;
+    await w.step("a", () => (id = 7)).undo(() => id);
+  }), /for the step undo a, id is 7/);
 });
 
 test("a simulation only warns of a library's object, and of a late assignment", async (t) => {
@@ -250,11 +247,12 @@ test("a simulation only warns of a library's object, and of a late assignment", 
   assert.equal(await resultOf(t, async (w) => {
     const client = new library.Client();
     let to = "ann";
-    await w.run("a", () => client.get()).undo(() => to);
+    await w.step("a", () => client.get()).undo(() => to);
     const mail = w.step("mail", () => (client.get(), to));
     to = "bob";
     return mail;
   }), "bob");
-  assert.match(mock.calls.map((call) => String(call.arguments[0])).join(),
-    /assigns to before the step mail.*client\.calls is 1.*assigns to after undo\(\)/);
+  const warnings = mock.calls.map((call) => String(call.arguments[0])).join();
+  assert.match(warnings, /assigns to before the step mail.*client\.calls is 1/);
+  assert.doesNotMatch(warnings, /before the step undo/);
 });

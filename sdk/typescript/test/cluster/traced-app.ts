@@ -8,7 +8,7 @@ import { W3CTraceContextPropagator } from "@opentelemetry/core";
 import {
   BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor,
 } from "@opentelemetry/sdk-trace-base";
-import { actor, App, Retry, workflow } from "troupe";
+import { actor, App, attempt, Retry, workflow } from "troupe";
 import * as z from "zod";
 
 export const exporter = new InMemorySpanExporter();
@@ -71,19 +71,18 @@ export const app = new App("traced").actor(Desk, {
   },
   spans: exported,
 }).workflow(Pack, async (w) => {
-  // The first of these runs in a second execution of the function.
-  await Promise.all([w.run("wrap", () => 1), w.run("label", () => 2)]);
+  await Promise.all([w.step("wrap", () => 1), w.step("label", () => 2)]);
 }).workflow(Order, async (w) => {
-  await w.run("charge", async ({ number }) => {
-    if (number === 1) throw new Retry(0);
+  await w.step("charge", async () => {
+    if (attempt().number === 1) throw new Retry(0);
     await Promise.resolve();
     tracer.startSpan("in step").end();
     return "secret";
   });
   await w.child(Pack, w.key, {});
   await w.signal("go");
-  await w.run("ship", ({ number }) => number === 1 ? new Promise<number>(() => undefined) : 1,
-    { timeoutMs: 100 });
+  await w.options({ timeoutMs: 100 })
+    .step("ship", () => attempt().number === 1 ? new Promise<number>(() => undefined) : 1);
 });
 
 export const path = fileURLToPath(import.meta.url);

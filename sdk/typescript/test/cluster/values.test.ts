@@ -67,8 +67,8 @@ function declare(app: App, name: string, schema: z.ZodType, inStep?: () => unkno
   });
   app.workflow(Flow, async (w, { value }) => [
     value,
-    await w.run("typed", () => value, { result: schema }),
-    await w.run("untyped", inStep ?? (() => value)),
+    await w.options({ result: schema }).step("typed", () => value),
+    await w.step("untyped", inStep ?? (() => value)),
     (await w.signal("go")).value,
     await w.call(Keeper, w.key, "put", { value }),
   ]);
@@ -116,7 +116,7 @@ test("values on a node", async (t) => {
     assert.ok(equal > 3 * checks.length, `only ${equal} values were accepted`);
   });
 
-  await t.test("a default from the clock is generated, unless it is registered", async () => {
+  await t.test("a default from the clock is generated", async () => {
     let ticks = 1;
     const clock = () => Math.min(Date.now(), ticks);
     const expect = async (name: string, at: z.ZodType, expected: number) => {
@@ -129,8 +129,9 @@ test("values on a node", async (t) => {
     };
     await expect("plain", z.int().default(clock), 2);
     await expect("nullable", z.int().nullable().default(clock), 2);
-    await expect("earlier", z.int().default(1), 1);
-    await expect("earlier", z.int().default(clock), 1);
+    await expect("literal", z.int().default(1), 1);
+    await assert.rejects(expect("literal", z.int().default(clock), 1),
+      { code: "invalid_argument", message: /version/ });
   });
 
   await t.test("a partial update keeps absent and null apart, also over HTTP", async () => {

@@ -29,7 +29,6 @@ type Body = (w: WorkflowContext<typeof parts>, input: z.output<typeof parts.inpu
 
 const HOUR_MS = 3_600_000;
 const noRetry = { retries: 0 };
-const quickly = { retryDelayMinMs: 1 };
 const boom = (): never => {
   throw new Error("boom");
 };
@@ -93,10 +92,10 @@ test("live runs", async (t) => {
       try {
         w.log("first");
         const random = w.random();
-        const seen = await w.run("a", () => (ran.push("a", w.random() === random), random));
+        const seen = await w.step("a", () => (ran.push("a", w.random() === random), random));
         w.log("second");
         const next = w.random();
-        await w.run("b", () => void ran.push(next));
+        await w.step("b", () => void ran.push(next));
         await w.signal("go");
         w.log("third");
         return [seen === random, ran.includes(next)];
@@ -112,53 +111,23 @@ test("live runs", async (t) => {
     assert.deepEqual(run.logged().match(/\w+$/gm), ["first", "second", "third"]);
   });
 
-  await t.test("steps that are awaited at once run in the function's one execution", async () => {
-    const seen: string[] = [];
-    const id = await resultOf(async (w) => {
-      const id = randomUUID();
-      const insert = () =>
-        w.run("a", ({ number }) => seen.push(id) && number > 1 || boom(), quickly);
-      await insert();
-      await w.run("b", () => seen.push(id)).undo(boom);
-      await w.run("c", () => seen.push(id)).within(HOUR_MS);
-      return w.run("d", () => id);
-    });
-    assert.deepEqual(seen, Array(4).fill(id));
-  });
-
-  await t.test("every attempt sees the variables as they were at w.run", async () => {
-    const result = await resultOf(async (w) => {
-      let batch = ["a"];
-      const late = w.run("late", () => batch.join());
-      batch = [];
-      const results = [await late];
-      const steps = [];
-      for (const item of ["b", "c", "d"]) {
-        batch.push(item);
-        steps.push(w.run("save", ({ number }) => (number < 2 ? boom() : batch.join()), quickly));
-      }
-      return [...results, ...await Promise.all(steps)];
-    });
-    assert.deepEqual(result, ["a", "b", "b,c", "b,c,d"]);
-  });
-
   await t.test("the function gets a copy of a step's result", async () => {
     const own = { a: 1 };
-    assert.equal(await resultOf(async (w) => (await w.run("a", () => own)) === own), false);
+    assert.equal(await resultOf(async (w) => (await w.step("a", () => own)) === own), false);
   });
 
   await t.test("the combinators of Promise, catch and finally work on steps", async () => {
     const result = await resultOf(async (w) => {
-      const steps = [w.run("a", decline), w.run("b", () => 2)];
+      const steps = [w.step("a", decline), w.step("b", () => 2)];
       const seen: unknown[] = [];
       seen.push((await Promise.allSettled(steps)).map(({ status }) => status));
-      seen.push(await Promise.any([w.run("c", decline), w.signal("go"), w.run("d", () => 4)]));
-      seen.push(await w.run("e", decline).catch((error) => error instanceof StepFailed));
-      seen.push(await w.run("f", () => 6).finally(() => seen.push("finally")));
-      return [...seen, await w.race([w.sleep(HOUR_MS), w.run("g", decline)])];
+      seen.push(await Promise.any([w.step("c", decline), w.signal("go"), w.step("d", () => 4)]));
+      seen.push(await w.step("e", decline).catch((error) => error instanceof StepFailed));
+      seen.push(await w.step("f", () => 6).finally(() => seen.push("finally")));
+      return [...seen, await w.race([w.sleep(HOUR_MS), w.step("g", decline)])];
     });
     assert.deepEqual(result, [["rejected", "fulfilled"], 4, true, "finally", 6, 1]);
-    await assert.rejects(resultOf((w) => Promise.any([w.run("a", decline)])), { message: "no" });
+    await assert.rejects(resultOf((w) => Promise.any([w.step("a", decline)])), { message: "no" });
   });
 
   await t.test("a signal that loses a race takes nothing, and can be awaited again", async () => {
@@ -187,15 +156,17 @@ test("live runs", async (t) => {
     t.after(() => listeners.forEach((one) => process.on("unhandledRejection", one)));
     const cases: [Body, RegExp][] = [
       [() => sleep(1), /not a step/],
-      [(w) => Promise.all([sleep(1).then(() => w.sleep(1)), w.run("a", () => sleep(50))]), /not a/],
-      [async (w) => [w.run("a", () => 1).then(boom), await w.sleep(HOUR_MS)], /boom/],
+      [(w) => Promise.all([sleep(1).then(() => w.sleep(1)), w.step("a", () => sleep(50))]),
+        /not a/],
+      [async (w) => [w.step("a", () => 1).then(boom), await w.sleep(HOUR_MS)], /boom/],
       [async (w) => void await w.sleep(1).then(() => void Promise.resolve().then(boom)), /boom/],
       [(w) => w.child(workflow("Other", {}), "a", {}), /no type Other/],
       [(w) => w.sleep(NaN), /milliseconds/],
       [(w) => w.sleep(1).undo(boom), /nothing to undo/],
-      [(w) => w.run("a", () => 1, { retry: 1 } as object), /"retry" is unknown/],
-      [(w) => w.run("a", () => 1, { limit: { name: "a", max: 0 } }), /max must be/],
-      [(w) => w.run("a", async () => (await sleep(1), w.sleep(1)), noRetry), /cannot start/],
+      [(w) => w.options({ retry: 1 } as object).step("a", () => 1), /"retry" is unknown/],
+      [(w) => w.options({ limit: { name: "a", max: 0 } }).step("a", () => 1), /max must be/],
+      [(w) => w.options(noRetry).step("a", async () => (await sleep(1), w.sleep(1))),
+        /cannot start/],
     ];
     await Promise.all(cases.map(async ([body, cause]) => {
       const { phase, error } = await (await start(body, Stoppable)).settled();
@@ -205,9 +176,9 @@ test("live runs", async (t) => {
     }));
 
     const run = await start(async (w) => {
-      const [early, never] = ["a", "b"].map(async (name) => w.run(name, decline));
+      const [early, never] = ["a", "b"].map(async (name) => w.step(name, decline));
       void [never, w.signal("go").then(boom)];
-      await w.run("c", () => 1);
+      await w.step("c", () => 1);
       return early?.catch(() => "caught");
     });
     assert.equal(await run.outcome(), "caught");
@@ -215,8 +186,8 @@ test("live runs", async (t) => {
 
     // Without the rule "stop", as on the earlier engine.
     assert.equal(await resultOf(async (w) => {
-      const early = w.run("a", () => 1).then(boom);
-      await w.run("b", () => 1).then(() => w.sleep(1));
+      const early = w.step("a", () => 1).then(boom);
+      await w.step("b", () => 1).then(() => w.sleep(1));
       return early.catch(() => "caught");
     }), "caught");
   });
@@ -224,8 +195,10 @@ test("live runs", async (t) => {
   await t.test("a result that the code cannot read is kept until it can", async () => {
     let result: z.ZodType = z.object({ cents: z.int() });
     let attempts = 0;
-    const run = await start(async (w) =>
-      [await w.run("a", () => ({ cents: 500 * ++attempts }), { result }), await w.signal("go")][0]);
+    const run = await start(async (w) => [
+      await w.options({ result }).step("a", () => ({ cents: 500 * ++attempts })),
+      await w.signal("go"),
+    ][0]);
     await run.reached(2);
     result = z.object({ amount: z.int().default(0) });
     await replaceWorker();
@@ -243,7 +216,7 @@ test("live runs", async (t) => {
     worker = await serve();
     await assert.rejects(invalid.outcome(), /the input is invalid: Flow.start.n/);
     const run = prepare(async (w, { id }) =>
-      [await w.run("a", () => id) === id, await w.signal("go")]);
+      [await w.step("a", () => id) === id, await w.signal("go")]);
     await run.post("start", {});
     await run.reached(2);
     await worker.stop();
@@ -255,9 +228,9 @@ test("live runs", async (t) => {
 
   await t.test("resume does not repeat an effect that the run has compensated", async () => {
     let attempts = 0;
-    const run = await start((w) => w.run("pay", () => (attempts++, boom()), noRetry)
+    const run = await start((w) => w.options(noRetry).step("pay", () => (attempts++, boom()))
       .catch(async (error: Error) => {
-        if (error instanceof StepUncertain) await w.run("refund", () => 1);
+        if (error instanceof StepUncertain) await w.step("refund", () => 1);
         throw error;
       }));
     await run.settled();
@@ -269,7 +242,7 @@ test("live runs", async (t) => {
     const ran: number[] = [];
     const run = await start(async (w, { n }) => {
       if (n === 2) return w.signal("go");
-      w.run("a", () => ran.push(n));
+      w.step("a", () => ran.push(n));
       return w.restart({ n: n + 1 });
     });
     await run.signal("go", { text: "a" });
@@ -280,10 +253,10 @@ test("live runs", async (t) => {
     const gate = new EventEmitter();
     const started = once(gate, "started");
     const run = await start(async (w) => {
-      const isAborted = await w.run("a", async ({ signal }) => {
+      const isAborted = await w.step("a", async () => {
         gate.emit("started");
         await once(gate, "open");
-        return signal.aborted;
+        return attempt().signal.aborted;
       });
       await w.shielded(() => w.sleep(1));
       const isCancelled = await w.signal("go").catch((error) => error instanceof Cancelled);
@@ -303,9 +276,9 @@ test("live runs", async (t) => {
       const seen: unknown[] = [];
       const note = (step: PromiseLike<unknown>) => step.then(
         (value) => seen.push(value), (error) => seen.push(error instanceof RunCancelled));
-      await Promise.all([note(w.sleep(HOUR_MS)), note(w.run("a", ({ signal }) => {
+      await Promise.all([note(w.sleep(HOUR_MS)), note(w.step("a", () => {
         gate.emit("started");
-        return once(signal, "abort").then(() => "done");
+        return once(attempt().signal, "abort").then(() => "done");
       }))]);
       await note(w.call(Stock, w.key, "take", { count: 1 }));
       assert.throws(() => w.send(Stock, w.key, "take", { count: 1 }), RunCancelled);
@@ -318,17 +291,17 @@ test("live runs", async (t) => {
     assert.deepEqual(await run.states(), ["abandoned", "completed"]);
   });
 
-  await t.test("undo steps get the key, result and variables of their steps", async () => {
+  await t.test("undo steps get the key, result and arguments of their steps", async () => {
     const keys = new Map<string, string>();
     const undone: unknown[] = [];
     const run = await start(async (w) => {
       await w.call(Stock, w.key, "take", { count: 5 }).undo(Stock, w.key, "take", { count: -5 });
-      await w.run("kept", () => 1).undo(decline);
+      await w.step("kept", () => 1).undo(decline);
       let name = "";
       for (const action of [() => "made", boom, decline]) {
         name += "x";
-        await w.run(name, ({ key }) => (keys.set(key, name), action()), noRetry)
-          .undo(({ undoneKey, result }) => undone.push([name, keys.get(undoneKey), result]))
+        await w.options(noRetry).step(name, () => (keys.set(attempt().key, name), action()))
+          .undo((as) => undone.push([as, keys.get(attempt().undoneKey), attempt().result]), name)
           .catch((error) => error instanceof StepUncertain || decline());
       }
     });
@@ -340,7 +313,7 @@ test("live runs", async (t) => {
   await t.test("an uncertain undo step makes the run stuck, and resume repeats it", async () => {
     let attempts = 0;
     const run = await start(async (w) => {
-      await w.run("a", () => 1).undo(() => ++attempts > 1 || boom(), noRetry);
+      await w.step("a", () => 1).undoOptions(noRetry).undo(() => ++attempts > 1 || boom());
       decline();
     });
     assert.match((await run.settled()).error, /^step 2 \(effect undo a\) has an unknown outcome/);
@@ -369,7 +342,7 @@ test("live runs", async (t) => {
   });
 
   await t.test("a watcher gets what an attempt publishes", async () => {
-    const run = prepare((w) => w.run("a", ({ publish }) => publish({ at: new Date(5) })));
+    const run = prepare((w) => w.step("a", () => attempt().publish({ at: new Date(5) })));
     const { cursor } = await run.read("status");
     await run.start({});
     const seen = [];
@@ -380,40 +353,10 @@ test("live runs", async (t) => {
     assert.deepEqual(seen, [[1, 1, { at: new Date(5) }]]);
   });
 
-  await t.test("a released run continues in a later version, with live children", async () => {
-    const body: Body = async (w, { n }) => {
-      if (n > 0) return [w.shouldRestart, n === 2 && await w.sleep(HOUR_MS)];
-      await w.signal("go");
-      const first = await w.child(Flow, "first", { n: 1 });
-      return [first, await w.child(Flow, "second", { n: 2 }).catch(() => "cancelled")];
-    };
-    const appOf = (version: number) =>
-      new App("mixed", { version }).workflow(Flow, async (w, input) => await body(w, input));
-    // An earlier SDK does not ask for live runs.
-    await fetch(`${cluster.endpoints[0]}/workers/v1/mixed`,
-      { method: "PUT", body: appOf(1).program().schema }).then((response) => response.text());
-    const options = { endpoints: cluster.endpoints, token: "", logger: recorder(log) };
-    const mixed = cluster.client("mixed", { timeoutMs: 30_000 });
-    const [run, second] = [mixed.workflow(Flow, "r"), mixed.workflow(Flow, "second")];
-    let serving = await appOf(1).start(options);
-    try {
-      await run.start({});
-      await serving.stop();
-      serving = await appOf(2).start(options);
-      await run.signal("go", {});
-      await second.waitUntil("status", ({ steps }) => steps === 1);
-      await run.cancel();
-      assert.deepEqual(await run.result(), [[false, false], "cancelled"]);
-      await assert.rejects(second.result(), { message: "the run was cancelled" });
-    } finally {
-      await serving.stop();
-    }
-  });
-
   await t.test("a worker with keepRuns serves the runs of its version", async (t) => {
     const serveVersion = async (version: number) => {
       const one = await new App("kept", { version })
-        .workflow(Flow, async (w) => (await w.signal("go"), w.run("a", () => version)))
+        .workflow(Flow, async (w) => (await w.signal("go"), w.step("a", () => version)))
         .start({ endpoints: cluster.endpoints, token: "", logger: recorder(log), keepRuns: true });
       t.after(() => one.stop());
     };
@@ -436,8 +379,8 @@ test("live runs", async (t) => {
     const started = once(gate, "started");
     const ran: string[] = [];
     const run = await start(async (w) => {
-      await w.run("a", () => (ran.push("a"), gate.emit("started"), once(gate, "open")));
-      await w.run("b", () => ran.push("b"));
+      await w.step("a", () => (ran.push("a"), gate.emit("started"), once(gate, "open")));
+      await w.step("b", () => ran.push("b"));
     });
     await started;
     const stopped = worker.stop();

@@ -59,10 +59,10 @@ test("concurrent calls share a request, and each ends by itself", async (t) => {
   assert.deepEqual([await quick, await slow], [2, 3]);
 });
 
-test("a lost attempt is repeated in its lane, and never with a key on an older node", async (t) => {
-  const older = await FakeNode.start(t);
-  const { node, add } = await started(t, older);
-  older.intercept = (request) => (request.respond(-1), true);
+test("a lost attempt is repeated in its lane, and never with a key behind a proxy", async (t) => {
+  const proxied = await FakeNode.start(t);
+  const { node, add } = await started(t, proxied);
+  proxied.intercept = (request) => (request.respond(-1), true);
   const call = add("a");
   const lost = await node.next();
   lost.drop();

@@ -16,9 +16,11 @@ export interface Received {
   drop(): void;
 }
 
+export const REGISTERED = { registration: "r", filters_types: true };
+
 export class FakeNode {
   endpoint = "";
-  /** Otherwise it rejects them, as an older release does. */
+  /** Otherwise it rejects them, as a proxy may. */
   takesBatches = false;
   /** Sees each request first, and returns true if it has responded. */
   intercept: (request: Received) => boolean = () => false;
@@ -41,7 +43,7 @@ export class FakeNode {
         drop: () => void request.socket.destroy(),
       };
       if (!node.takesBatches && received.url.pathname.endsWith("/actors/v1")) {
-        return received.respond({ code: "method_not_allowed", message: "", retriable: false }, 405);
+        return received.respond("Method Not Allowed", 405);
       }
       if (node.intercept(received)) return;
       node.#queue.push(received);

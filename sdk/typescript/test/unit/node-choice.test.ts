@@ -3,21 +3,21 @@ import { test, type TestContext } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { actor, App, Client } from "troupe";
 import { NodeChoice } from "#lib/node-choice.js";
-import { FakeNode } from "./fake-node.js";
+import { FakeNode, REGISTERED } from "./fake-node.js";
 import { recorder } from "./turns.js";
 
 const Job = actor("Job", { api: { run: {} } });
 const LIMIT = { timeout: 60_000 };
 
 /**
- * A follower, a node of an earlier release and the leader. `used` are those that got work. With
- * `held`, the first request waits, and the list gets the function that fails it.
+ * Two followers and the leader. `used` are those that got work. With `held`, the first request
+ * waits, and the list gets the function that fails it.
  */
 async function threeNodes(
   t: TestContext, held?: (() => void)[],
 ): Promise<{ endpoints: string[]; used: Set<number> }> {
   const used = new Set<number>();
-  const probed = [{ leads: false }, { apps: ["a"] }, { leads: true }];
+  const probed = [{ leads: false }, { leads: false }, { leads: true }];
   const endpoints = await Promise.all(probed.map(async (reply, index) => {
     const node = await FakeNode.start(t);
     node.takesBatches = true;
@@ -32,7 +32,7 @@ async function threeNodes(
       } else if (request.url.pathname === "/actors/v1") {
         request.respond('{"index":0,"status":200,"forwarded":true}\n');
       } else {
-        request.respond({ registration: "r", turns: [] }, 200, { "Troupe-Forwarded": "true" });
+        request.respond({ ...REGISTERED, turns: [] }, 200, { "Troupe-Forwarded": "true" });
       }
       return true;
     };

@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { App } from "troupe";
+import { App, attempt } from "troupe";
+import { hash } from "#lib/workflow/code.js";
 import {
   addScenarios, boom, calling, Flow, type Body, type Engine, type FlowStatus, type StepView,
 } from "./scenarios.js";
@@ -54,7 +55,7 @@ test("a run publishes its phases, and keeps only the timers that it needs", asyn
 
 test("a run is stuck beyond 1 MiB or 1,000 steps", async () => {
   const cases: [Body, RegExp][] = [
-    [async (w) => Promise.all([1, 2].map(() => w.run("a", () => "x".repeat(600_000)))), /1 MiB/],
+    [async (w) => Promise.all([1, 2].map(() => w.step("a", () => "x".repeat(600_000)))), /1 MiB/],
     [async (w) => Promise.all(Array.from({ length: 1001 }, () => w.sleep(1))), /1000 steps/],
   ];
   for (const [body, cause] of cases) {
@@ -66,7 +67,7 @@ test("concurrent branches replay alike in any order of arrival", async () => {
   for (let seed = 1; seed <= 20; seed++) {
     const runs = await Runs.started((w) => Promise.all([1, 2, 3].map(async (branch) => {
       let sum = 0;
-      for (let i = 0; i < 3; i++) sum += await w.run(`${branch}-${i}`, () => branch);
+      for (let i = 0; i < 3; i++) sum += await w.step(`${branch}-${i}`, () => branch);
       return sum;
     })));
     let random = seed;
@@ -99,9 +100,9 @@ test("resume sets a cancelled timer again, and leaves a running child alone", as
 
 test("a feature of live runs makes the run stuck before its step starts", async () => {
   const bodies: Body[] = [
-    async (w) => w.run("a", () => 1).undo(boom),
-    async (w) => w.run("a", () => 1, { atMostOnce: true }),
-    async (w) => w.step("a", () => 1),
+    async (w) => w.step("a", () => 1).undo(boom),
+    async (w) => w.options({ atMostOnce: true }).step("a", () => 1),
+    (w) => Promise.resolve(w.step("a", () => 1).cancel()),
     (w) => w.shielded(() => w.sleep(1)),
   ];
   for (const body of bodies) {
@@ -113,8 +114,8 @@ test("a feature of live runs makes the run stuck before its step starts", async 
 
 test("many effects after a large result start over several handlers", async () => {
   const runs = await Runs.started(async (w) => {
-    const text = await w.run("load", () => "x".repeat(200_000));
-    return Promise.all(Array.from({ length: 10 }, () => w.run("a", () => text.length)));
+    const text = await w.step("load", () => "x".repeat(200_000));
+    return Promise.all(Array.from({ length: 10 }, () => w.step("a", () => text.length)));
   });
   for (let i = 0; i < 2; i++) await runs.deliver(runs.messages[0]!);
   assert.deepEqual(runs.messages.map((one) => one.item.name), ["run", "run", "run"]);
@@ -130,4 +131,43 @@ test("a call whose result cannot be stored is uncertain", async () => {
   const { phase, error } = await runs.status();
   assert.equal(phase, "stuck");
   assert.match(error, /step 2 .* unknown outcome: its result cannot be stored/);
+});
+
+test("a journal that w.run recorded finishes through w.step", async () => {
+  const pay = (cents: number) => [cents, attempt().key];
+  const runs = new Runs(new App("a").workflow(Flow, async (w) =>
+    [String(await w.step("reserve", boom)), await w.step("pay", pay, 5)]));
+  const step = { kind: "effect", startedMs: 1 };
+  const journal = JSON.stringify({
+    id: "j", input: '{"n":0}', startedMs: 1, beganMs: 1, signals: [], waiting: [2], arrivals: 1,
+    replayed: 1,
+    steps: [
+      { ...step, name: "reserve", end: { order: 1, timeMs: 1, state: "completed", text: "null" } },
+      { ...step, name: "pay", isUnsent: true },
+    ],
+  });
+  runs.states.set("Flow/r", { phase: "running", version: 1, error: "", journal });
+  await runs.call("resume");
+  assert.deepEqual((await runs.status()).result, ["null", [5, hash("j:2:pay")]]);
+});
+
+test("a step without retries is not repeated after a lost attempt", async () => {
+  const runs = await Runs.started(async (w) => w.options({ retries: 0 }).step("a", () => 1));
+  runs.messages[0]!.item.attempt = 2;
+  assert.match((await runs.status()).error, /unknown outcome: attempt 1 timed out or was lost/);
+});
+
+test("in a version with live runs, its children are live runs", async () => {
+  const runs = new Runs(new App("a").workflow(Flow, async (w) =>
+    [await w.child(Flow, "first", {}), await w.child(Flow, "second", {})]));
+  const sent = () => runs.messages.splice(0).map(({ key, item }) => [key, item.name]);
+  runs.hasLiveRuns = true;
+  await runs.call("start");
+  const { tag } = runs.messages[0]!.item;
+  assert.deepEqual(sent(), [["first", "troupe_run_child"]]);
+  const response = { ...item("response", "troupe_run_child"), tag, value: 1 };
+  await runs.deliver({ type: "Flow", key: "r", item: response });
+  assert.deepEqual(sent(), [["second", "troupe_run_child"]]);
+  await runs.call("cancel");
+  assert.deepEqual(sent(), [["second", "troupe_run_cancel"]]);
 });

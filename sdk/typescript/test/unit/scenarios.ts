@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
-  actor, App, Cancelled, Reject, StepFailed, StepUncertain, workflow, type Status,
+  actor, App, attempt, Cancelled, Reject, StepFailed, StepUncertain, workflow, type Status,
   type WorkflowContext,
 } from "troupe";
 import * as z from "zod";
@@ -86,10 +86,10 @@ scenario("each step runs once, and a replay repeats neither logs nor finally blo
     try {
       for (const name of ["a", "b"]) {
         w.log(name);
-        await w.run(name, () => ran.push(name));
+        await w.step(name, () => ran.push(name));
       }
       const random = w.random();
-      return (await w.run("c", () => random)) === random;
+      return (await w.step("c", () => random)) === random;
     } finally {
       ran.push("finally");
     }
@@ -129,7 +129,7 @@ scenario("a wait that times out consumes no signal", async () => {
 
 scenario("a race gives the first arrival, and does not throw its error", async () => {
   const runs = await started(async (w) => {
-    const steps = [w.signal("go"), w.run("a", () => Promise.reject(new Reject("no")))];
+    const steps = [w.signal("go"), w.step("a", () => Promise.reject(new Reject("no")))];
     await w.sleep(HOUR_MS);
     return w.race(steps);
   });
@@ -142,7 +142,7 @@ scenario("a race gives the first arrival, and does not throw its error", async (
 
 scenario("a cancellation waits for an effect, and then interrupts one wait", async () => {
   const runs = await started(async (w) => {
-    const made = await w.run("reserve", ({ number }) => (number > 1 ? "made" : boom()));
+    const made = await w.step("reserve", () => (attempt().number > 1 ? "made" : boom()));
     try {
       return await w.signal("go");
     } catch (error) {
@@ -158,7 +158,7 @@ scenario("a cancellation reaches children, also those that start while it is pen
   for (const isPending of [false, true]) {
     const runs = await started(async (w, { n }) => {
       if (n === 1) return w.sleep(HOUR_MS);
-      await w.run("a", ({ number }) => number > 1 || boom());
+      await w.step("a", () => attempt().number > 1 || boom());
       return w.child(Flow, "child", { n: 1 });
     });
     if (!isPending) await runs.drain();
@@ -181,7 +181,7 @@ scenario("a child fails its step with its error, or if its key is taken", async 
 scenario("an effect whose retries end makes the run stuck, and resume keeps its key", async () => {
   const keys: string[] = [];
   const runs = await started(async (w) =>
-    w.run("pay", ({ key }) => (keys.push(key) <= 3 ? boom() : "paid"), { retries: 2 }));
+    w.options({ retries: 2 }).step("pay", () => (keys.push(attempt().key) <= 3 ? boom() : "paid")));
   const { phase, error } = await runs.status();
   assert.equal(phase, "stuck");
   assert.match(error,
@@ -195,9 +195,9 @@ scenario("resume does not repeat an effect that the run has compensated", async 
   let attempts = 0;
   const runs = await started(async (w) => {
     try {
-      await w.run("pay", () => (attempts++, boom()), { retries: 0 });
+      await w.options({ retries: 0 }).step("pay", () => (attempts++, boom()));
     } catch (error) {
-      if (error instanceof StepUncertain) await w.run("refund", () => 1);
+      if (error instanceof StepUncertain) await w.step("refund", () => 1);
       throw error;
     }
   });
@@ -209,9 +209,10 @@ scenario("resume does not repeat an effect that the run has compensated", async 
 scenario("resume retries the last batch, also if the code has replaced the exception", async () => {
   const { ran, effect } = flaky();
   const runs = await started(async (w) => {
-    w.run("given up", effect("given up"), once);
-    await w.run("compensation", () => 1);
-    return Promise.all(["a", "b"].map((name) => w.run(name, effect(name), once))).catch(boom);
+    const brief = w.options({ retryPeriodMs: 0 });  // `retries: 0` would forbid the repeat.
+    brief.step("given up", effect("given up"));
+    await w.step("compensation", () => 1);
+    return Promise.all(["a", "b"].map((name) => brief.step(name, effect(name)))).catch(boom);
   });
   assert.match((await runs.status()).error, /^Error: boom/);
   await runs.call("resume");
@@ -222,7 +223,7 @@ scenario("resume retries the last batch, also if the code has replaced the excep
 scenario("resume retries nothing if the code has seen no uncertain effect", async () => {
   const { ran, effect } = flaky();
   const runs = await started(async (w) =>
-    w.race([w.run("a", effect("a"), once)]).then(boom));
+    w.race([w.options(once).step("a", effect("a"))]).then(boom));
   await runs.drain();
   await runs.call("resume");
   assert.deepEqual([(await runs.status()).phase, ran], ["stuck", ["a"]]);
@@ -231,10 +232,10 @@ scenario("resume retries nothing if the code has seen no uncertain effect", asyn
 scenario("a retried effect stays the winner of an earlier race", async () => {
   const { effect } = flaky();
   const runs = await started(async (w) => {
-    const step = w.run("a", effect("a"), once);
+    const step = w.options(once).step("a", effect("a"));
     const winner = await w.race([step, w.signal("go")]);
-    await w.run(`after ${winner}`, () => 1);
-    return [winner, await step.within(HOUR_MS), await w.run("last", () => 2)];
+    await w.step(`after ${winner}`, () => 1);
+    return [winner, await step.within(HOUR_MS), await w.step("last", () => 2)];
   });
   await runs.drain();
   await runs.call("go");
@@ -259,7 +260,7 @@ scenario("a stuck replay keeps its steps and signals, unless it has diverged", a
 
 scenario("a Reject fails a run, and a StepFailed fails a step at once", async () => {
   const runs = await started(async (w) =>
-    w.run("a", () => Promise.reject(new StepFailed("no"))).then(null, (error: Error) => {
+    w.step("a", () => Promise.reject(new StepFailed("no"))).then(null, (error: Error) => {
       throw new Reject(`${error.message}!`);
     }));
   const { phase, error } = await runs.status();
@@ -267,23 +268,23 @@ scenario("a Reject fails a run, and a StepFailed fails a step at once", async ()
 });
 
 scenario("changed steps make a run stuck, and resume finds the version that matches", async () => {
-  const runs = await started(async (w) => [await w.run("a", () => 1), await w.signal("go")]);
+  const runs = await started(async (w) => [await w.step("a", () => 1), await w.signal("go")]);
   await runs.drain();
-  await runs.deploy(appOf(async (w) => w.run("b", () => 1), 2));
+  await runs.deploy(appOf(async (w) => w.step("b", () => 1), 2));
   await runs.call("go");
   assert.match((await runs.status()).error,
     /step 1 \(effect a\) is now effect b.*scenarios\.ts:\d+/);
   await runs.deploy(
-    appOf(async (w) => [await w.run(w.version < 2 ? "a" : "b", boom), await w.signal("go")], 3));
+    appOf(async (w) => [await w.step(w.version < 2 ? "a" : "b", boom), await w.signal("go")], 3));
   await runs.call("resume");
   const { result, version } = await runs.status();
   assert.deepEqual([result, version], [[1, { text: "" }], 1]);
 });
 
 scenario("resume moves a run to the version that fixes it", async () => {
-  const runs = await started(async (w) => (await w.run("a", () => 1), boom()));
+  const runs = await started(async (w) => (await w.step("a", () => 1), boom()));
   assert.equal((await runs.status()).phase, "stuck");
-  await runs.deploy(appOf(async (w) => (await w.run("a", boom), w.version), 2));
+  await runs.deploy(appOf(async (w) => (await w.step("a", boom), w.version), 2));
   await runs.call("resume");
   assert.equal((await runs.status()).result, 2);
 });
@@ -291,14 +292,16 @@ scenario("resume moves a run to the version that fixes it", async () => {
 scenario("a mistake or a limit makes the run stuck, with its cause", async () => {
   const cases: [Body, RegExp][] = [
     [() => sleep(1), /not a step/],
-    [async (w) => w.run("a", () => new Date()), /a Date is not a JSON value/],
-    [async (w) => w.run("a", () => "x".repeat(1_100_000)), /size of a run/],
+    [async (w) => w.step("a", () => new Date()), /a Date is not a JSON value/],
+    [async (w) => w.step("a", () => "x".repeat(1_100_000)), /size of a run/],
     [async (w) => w.child(workflow("Other", {}), "a", {}), /no type Other/],
+    [async (w) => w.options({ retries: -1 }).step("a", boom), /retries must be/],
     [async (w) => w.sleep(NaN), /milliseconds/],
     [async (w) => w.sleep(new Date(5) as never), /milliseconds/],
-    [async (w) => w.run("a", () => 1, { retry: 1 } as object), /"retry" is unknown/],
-    [async (w) => w.run("a", async () => w.sleep(1), once), /cannot start or await steps/],
-    [async (w) => w.run("a", async () => (await sleep(1), w.sleep(1)), once), /cannot start/],
+    [async (w) => w.options({ retry: 1 } as object).step("a", () => 1), /"retry" is unknown/],
+    [async (w) => w.options(once).step("a", async () => w.sleep(1)), /cannot start or await steps/],
+    [async (w) => w.options(once).step("a", async () => (await sleep(1), w.sleep(1))),
+      /cannot start/],
   ];
   for (const [body, cause] of cases) {
     const { phase, error } = await (await started(body)).status();
@@ -309,7 +312,7 @@ scenario("a mistake or a limit makes the run stuck, with its cause", async () =>
 
 scenario("a result for the journal before a restart is ignored", async () => {
   const runs = await started(async (w, { n }) => {
-    const step = w.run("a", () => n);
+    const step = w.step("a", () => n);
     return n === 0 ? w.restart({ n: 1 }) : step;
   });
   assert.equal((await runs.status()).result, 1);
@@ -328,10 +331,10 @@ scenario("a new field changes a step's arguments only if it is not at its defaul
   }
 });
 
-scenario("an action may change its own objects, and a retry gets them as they were", async () => {
+scenario("an action may change its arguments, and a retry gets them as they were", async () => {
   const runs = await started(async (w) => {
     const mails = ["a", "b"];
-    return await w.run("send", ({ number }) => [mails.splice(0), number > 1 || boom()][0]);
+    return await w.step("send", (all) => [all.splice(0), attempt().number > 1 || boom()][0], mails);
   });
   assert.deepEqual((await runs.status()).result, ["a", "b"]);
 });
@@ -343,7 +346,7 @@ scenario("a called handler's exception fails the run, after its finally block", 
       try {
         await w.call(Stock, "k", "take");
       } finally {
-        if (cleansUp) await w.run("release", () => 1);
+        if (cleansUp) await w.step("release", () => 1);
       }
     }).actor(Stock, { take: boom }));
     await runs.call("start");
@@ -354,10 +357,10 @@ scenario("a called handler's exception fails the run, after its finally block", 
 
 scenario("branches run concurrently, also many after a large result", async () => {
   const runs = await started(async (w) => {
-    const text = await w.run("load", () => "x".repeat(200_000));
+    const text = await w.step("load", () => "x".repeat(200_000));
     return Promise.all([1, 2, 3, 4].map(async (branch) => {
       let sum = 0;
-      for (let i = 0; i < 2; i++) sum += await w.run(`${branch}-${i}`, () => branch + text.length);
+      for (let i = 0; i < 2; i++) sum += await w.step(`${branch}-${i}`, () => branch + text.length);
       return sum;
     }));
   });
@@ -366,7 +369,7 @@ scenario("branches run concurrently, also many after a large result", async () =
 });
 
 scenario("a run may have a result of 990,000 bytes", async () => {
-  const runs = await started(async (w) => "x".repeat(await w.run("size", () => 990_000)));
+  const runs = await started(async (w) => "x".repeat(await w.step("size", () => 990_000)));
   const { error, result } = await runs.status();
   assert.deepEqual([error, String(result).length], ["", 990_000]);
 });
@@ -381,14 +384,19 @@ scenario("resume leaves a running child and its deadline alone", async () => {
   assert.equal((await runs.status()).result, "late");
 });
 
+scenario("a step may return nothing, and a class in rejects ends its retries", async () => {
+  const runs = await started(async (w) => [
+    typeof await w.step("a", () => undefined),
+    await w.step("b", () => null),
+    await w.step("c", () => undefined).within(HOUR_MS) === null,
+    await w.options({ rejects: [Error] }).step("d", boom).catch((error: Error) => error.message),
+  ]);
+  assert.deepEqual((await runs.status()).result, ["undefined", null, true, "boom"]);
+});
+
 scenario("a helper may wrap w", async () => {
   const runs = await started((w) =>
     Promise.all([{ ...w }, new Proxy(w, {}), Object.create(w) as typeof w]
-      .map(async (wrapped) => await wrapped.run("a", () => true) && +wrapped.now > 0)));
+      .map(async (wrapped) => await wrapped.step("a", () => true) && +wrapped.now > 0)));
   assert.deepEqual((await runs.status()).result, [true, true, true]);
-});
-
-scenario("negative retries allow one attempt", async () => {
-  const runs = await started(async (w) => w.run("a", boom, { retries: -1 }));
-  assert.match((await runs.status()).error, /attempt 1 failed/);
 });

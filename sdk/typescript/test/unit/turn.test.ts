@@ -159,7 +159,6 @@ for (const hasCodec of [false, true]) {
       state: { ...state, note: "Ulm 1,7" },
       actions: [{ do: "publish", event: { name: "a" } }],
     }]);
-    assert.match((await run({}))[0]?.error ?? "", /uses the retired field town/);
   });
 }
 

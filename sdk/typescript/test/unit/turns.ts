@@ -55,6 +55,7 @@ export class Turns {
   timers: Pending[] = [];
   nowMs = 1000;
   read: Reader | undefined;
+  hasLiveRuns = false;
   /** By default a turn never counts as slow, however loaded the machine is. */
   began = Infinity;
 
@@ -67,8 +68,8 @@ export class Turns {
     const turn = { id: "", type, key, state, state_version: 0, now_ms: this.nowMs, items, ...more };
     return new Promise((resolve) => {
       const finish = (_: TurnRun, text: string) => resolve(parseJson(`[${text}]`) as Result[]);
-      const { read } = this;
-      new TurnRun(turn, code, { types, version, clock, read, log: recorder(this.log), finish })
+      const [{ read, hasLiveRuns }, log] = [this, recorder(this.log)];
+      new TurnRun(turn, code, { types, version, clock, read, hasLiveRuns, log, finish })
         .start(this.began);
     });
   }

@@ -3,7 +3,7 @@ import { EventEmitter, once } from "node:events";
 import { test, type TestContext } from "node:test";
 import { actor, App, workflow, type WorkerOptions } from "troupe";
 import * as z from "zod";
-import { FakeNode, type Received } from "./fake-node.js";
+import { FakeNode, REGISTERED, type Received } from "./fake-node.js";
 import { item, recorder } from "./turns.js";
 
 interface Exchange {
@@ -28,7 +28,7 @@ async function node(t: TestContext): Promise<FakeNode & { seen: Exchange[] }> {
     const isPut = !request.url.pathname.endsWith("/turns");
     made.seen.push(parse(request));
     if (!isPut && parse(request).capacity !== undefined) return false;
-    request.respond(isPut ? { registration: "r" } : { turns: [] });
+    request.respond(isPut ? REGISTERED : { turns: [] });
     return true;
   };
   return made;
@@ -70,13 +70,9 @@ test("a slow handler delays no other result, and a cancellation aborts it", asyn
   await stop();
 });
 
-test("a worker names the types it serves, which its app and cluster must support", async (t) => {
+test("a worker names the types it serves, which its app must have", async (t) => {
   const only = await node(t);
   for (const types of [[], ["Other"]]) await assert.rejects(start([only], { types }), /types/);
-  await assert.rejects(start([only], { types: [Job] }), /feature level 5/);
-  const { intercept } = only;
-  only.intercept = (request) => (request.url.pathname.endsWith("/turns") ? intercept(request)
-    : (request.respond({ registration: "r", filters_types: true }), true));
   const { stop } = await start([only], { types: [Job, "Job"] });
   const poll = await only.next();
   assert.equal(poll.url.searchParams.get("types"), "Job");
@@ -216,12 +212,7 @@ test("a proxy's error is logged only if it lasts, and without its markup", async
 
 test("a version without live runs is logged, and rejects the options that need them", async (t) => {
   const only = await FakeNode.start(t);
-  only.intercept = (request) => {
-    const message = "live_runs: is unknown; the members are: version";
-    if (!request.body.includes("live_runs")) request.respond({ registration: "r", turns: [] });
-    else request.respond({ code: "invalid_argument", message, retriable: false }, 400);
-    return true;
-  };
+  only.intercept = (request) => (request.respond({ ...REGISTERED, turns: [] }), true);
   const log: string[] = [];
   const serve = (cancellation: "stop" | "interrupt", keepRuns = false) => new App("a")
     .workflow(workflow("Flow", {}), async () => {}, { cancellation })
@@ -232,11 +223,34 @@ test("a version without live runs is logged, and rejects the options that need t
   await assert.rejects(serve("interrupt", true), /keepRuns needs live runs/);
 });
 
+test("a worker stops with one error if the cluster is older than 0.6.0", async (t) => {
+  const only = await FakeNode.start(t);
+  const older = { code: "refused", message: /older than 0\.6\.0.*finish-upgrade/ };
+  let hasRun = false;
+  const serve = () => new App("a")
+    .workflow(workflow("Flow", {}), () => Promise.resolve(void (hasRun = true)))
+    .start({ endpoints: only.endpoint, logger: recorder([]) });
+  const unknown = { code: "invalid_argument", message: "live_runs: is unknown", retriable: false };
+  for (const [body, status] of [[unknown, 400], [{ registration: "r" }, 200]] as const) {
+    only.intercept = (request) => (request.respond(body, status), true);
+    await assert.rejects(serve(), older);
+  }
+  const records = [{ kind: "start", number: 1, time_ms: 1, input: {}, level: 6 }];
+  const run = { owner: "o", appends: 0, records, position: "p", seed: "s", version: 1 };
+  only.intercept = (request) => {
+    const turns = parse(request).capacity ? [{ id: "t", type: "Flow", key: "r", run }] : [];
+    request.respond({ ...REGISTERED, live_runs: true, turns });
+    return true;
+  };
+  await assert.rejects((await serve()).stopped, older);
+  assert.equal(hasRun, false);
+});
+
 test("a full worker checks starts that have rules, and names a missing cancellation", async (t) => {
   const one = await node(t);
   const { intercept } = one;
   one.intercept = (request) => (request.url.pathname.endsWith("/turns") ? intercept(request)
-    : (request.respond({ registration: "r", live_runs: true }), true));
+    : (request.respond({ ...REGISTERED, live_runs: true }), true));
   const log: string[] = [];
   const flow = (name: string, to: z.ZodType) => workflow(name, { input: z.object({ to }) });
   const worker = await new App("a").workflow(flow("Mail", z.email()), async () => {})

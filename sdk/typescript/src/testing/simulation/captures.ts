@@ -1,10 +1,10 @@
 // Compares what a step's function captures in a live run and in its replay.
 
-import { inspect, isDeepStrictEqual, types } from "node:util";
+import { inspect, types } from "node:util";
 import { isPlainObject } from "../../values/json.js";
-import { outerVariables, sourceOf } from "../../workflow/frozen/closures.js";
-import { changes, isData, look, pathsIn } from "../../workflow/frozen/variables.js";
+import { outerVariables, sourceOf } from "./closures.js";
 import { isFromLibrary, noteReceiver, receiverOf } from "./debugger.js";
+import { isData, pathsIn } from "./variables.js";
 
 /** For one action. */
 const VALUES_MAX = 2000;
@@ -22,19 +22,6 @@ export function noteReceivers(action: object): void {
   for (const one of [action, ...outerVariables(action).values()]) {
     if (typeof one === "function" && namesAfterThis(one).length > 0) noteReceiver(one);
   }
-}
-
-/**
- * For a `w.run` whose attempt calls a copy of its action. Neither the run nor a replay sees what
- * that changes, so comparing them finds nothing. Call the result after the attempt.
- */
-export function watchCopy(action: object, copy: object): () => string | undefined {
-  const before = look(copy);
-  return () => {
-    const [own, after] = [look(action), look(copy)];
-    return changes(before, after, true)
-      .find((path) => !isDeepStrictEqual(own.get(path)?.value, after.get(path)?.value));
-  };
 }
 
 /** Calls no getter. */

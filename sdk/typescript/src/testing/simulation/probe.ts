@@ -9,15 +9,13 @@ import type { Handler, Implementation } from "../../worker/turn.js";
 import type { Program } from "../../worker/worker.js";
 import { never, type Probe } from "../../workflow/code.js";
 import type { UndoAttempt } from "../../workflow/context.js";
-import { driver } from "../../workflow/live/driver.js";
-import { callAction } from "../../workflow/live/effects.js";
-import { Execution, type RunView } from "../../workflow/live/execution.js";
+import type { Execution, RunView } from "../../workflow/live/execution.js";
 import { argumentsOf } from "../../workflow/live/plans.js";
 import { isAtMostOnce } from "../../workflow/live/repairs.js";
 import type { Effect, EffectStep, LiveStep } from "../../workflow/live/step.js";
 import type { Wait } from "../../workflow/live/waits.js";
 import { currentActivity, observing, type Activities } from "./activities.js";
-import { noteReceivers, watchCopy } from "./captures.js";
+import { noteReceivers } from "./captures.js";
 import type { Fault, Faults } from "./faults.js";
 import { ForgottenBranches } from "./forgotten-branches.js";
 import { reportLeftovers } from "./leftovers.js";
@@ -68,23 +66,6 @@ export function sleepIn(process: Process, ms: number): Promise<void> {
     if (activity) activity.virtualWaits--;
     resolve();
   }));
-}
-
-/** Replays up to an action, and calls `found` there with a new copy of it, or without one. */
-function copyAction(run: RunView, index: number, found: (copy?: Effect) => void): void {
-  let isFound = false;
-  const execution = new Execution(run, (copy) => {
-    if (copy.index !== index) return;
-    isFound = true;
-    found(copy);
-  });
-  const next = (): boolean => {
-    if (!isFound && execution.next()) return true;
-    execution.drop();
-    if (!isFound) found();
-    return false;
-  };
-  driver.add({ turnId: "", isSimulated: true, next }, () => undefined);
 }
 
 function warn({ label, log, code }: RunView, what: string): void {
@@ -164,8 +145,9 @@ export class WorkerProbe extends Reader implements Probe {
     return false;
   }
 
-  attempt(step: EffectStep, attempt: Attempt, given: Effect): unknown {
-    const effect = { ...given };  // A late repeat needs the arguments after the step has ended.
+  attempt(step: EffectStep, attempt: Attempt): unknown {
+    // A late repeat needs the arguments after the step has ended.
+    const effect = { ...step.plan.effect };
     const { name } = effect;
     const label = `the step ${name} of ${step.execution.run.label}`;
     return this.#asActivity(label, () => {
@@ -177,7 +159,7 @@ export class WorkerProbe extends Reader implements Probe {
       return (async () => {
         await this.#call(step, attempt, effect, "");
         if (isAtMostOnce(step)) throw new Error(INJECTED);
-        return this.#callAgain(step, attempt, effect, "");
+        return this.#call(step, attempt, effect, "");
       })();
     });
   }
@@ -226,41 +208,17 @@ export class WorkerProbe extends Reader implements Probe {
   }
 
   #call(step: EffectStep, attempt: Attempt, effect: Effect, remark: string): unknown {
-    const stub = this.#faults.stubs.get(effect.name);
+    const { name, action } = effect;
+    const stub = this.#faults.stubs.get(name);
     const { key: run } = step.execution.run;
-    const call = (): unknown =>
-      (stub ? stub({ ...attempt, run, args: argumentsOf(effect) })
-        : callAction(effect, () => attempt));
-    const { action } = step.plan.effect;
-    const findChange = effect.action !== action && this.#budget.take("copy", action) &&
-      watchCopy(action, effect.action);
+    const call = (): unknown => {
+      const args = argumentsOf(effect);
+      return stub ? stub({ ...attempt, run, args }) : action(...args);
+    };
     return observing(call, (outcome) => {
-      const path = findChange && findChange();
-      if (path) {
-        warn(step.execution.run, `has a step ${effect.name} that changes only a copy of ${path}; ` +
-          "return what the workflow needs");
-      }
       if ("error" in outcome) thrownBy.set(step.entry, outcome.error);
       this.#observer?.attempt(step, outcome, remark);
       this.#check(outcome);
-    });
-  }
-
-  /** For a later call. That of a `w.run` must still see the variables as they were. */
-  #callAgain(step: EffectStep, attempt: Attempt, effect: Effect, remark: string): Promise<unknown> {
-    const context = new AsyncResource("troupe");
-    return new Promise((resolve, reject) => {
-      const call = (copy?: Effect): void => {
-        try {
-          if (!copy) throw new Error("the code no longer starts this step");
-          resolve(this.#call(step, attempt, copy, remark));
-        } catch (error) {
-          reject(error as Error);
-        }
-      };
-      if (effect.isOrdinary) return call(effect);
-      copyAction(step.execution.run, effect.index,
-        (copy) => context.runInAsyncScope(call, undefined, copy));
     });
   }
 
@@ -275,7 +233,7 @@ export class WorkerProbe extends Reader implements Probe {
     }
     if (kind === "late") {
       await this.#delay(amount);
-      return this.#callAgain(step, attempt, effect, `${amount} ms late`);
+      return this.#call(step, attempt, effect, `${amount} ms late`);
     }
     if (kind === "slow") {
       try {
@@ -289,8 +247,10 @@ export class WorkerProbe extends Reader implements Probe {
       throw new Error(INJECTED);
     }
     if (!isAtMostOnce(step)) {
-      const repeat = (): unknown => this.#activities.run(label, world.test,
-        () => this.#callAgain(step, attempt, effect, "as a late repeat").catch(() => undefined));
+      const call = async (): Promise<unknown> =>
+        await this.#call(step, attempt, effect, "as a late repeat");
+      const repeat = (): unknown =>
+        this.#activities.run(label, world.test, () => call().catch(() => undefined));
       const context = new AsyncResource("troupe");
       world.chores++;
       world.test.after(amount, () => {

@@ -4,22 +4,22 @@
 // the cost grows linearly.
 
 import { resultCodec } from "../../workflow/code.js";
-import { sourceOf } from "../../workflow/frozen/closures.js";
-import { changes, look, type View } from "../../workflow/frozen/variables.js";
 import { Execution, type Ending } from "../../workflow/live/execution.js";
 import type { Effect } from "../../workflow/live/step.js";
 import { differenceOf, noteReceivers } from "./captures.js";
+import { sourceOf } from "./closures.js";
+import { findAssigned, look, type View } from "./variables.js";
 
 /** Up to here, every replay begins again. Later, one does whenever the run has grown by 25%. */
 const DELIVERIES_REPLAYED = 8;
 const GROWTH = 1.25;
 const LOOKS_MAX = 100;
 
-/** An action of the replay, and its variables when the function passed it. */
+/** An action of the replay. */
 interface Copy {
   effect: Effect;
-  isUndo: boolean;
-  view: View;
+  /** Its variables when the function passed it. Not for an undo action, which runs much later. */
+  view: View | undefined;
 }
 
 /** Reading variables is slow, so a worker does that only so often for one source text. */
@@ -85,18 +85,15 @@ export class ReplayCheck {
     if (!(isLast || index > this.#comparedActions) || !this.#live.openEffects.has(index)) return;
     if (!this.#budget.take(isLast ? "end" : "start", action)) return;
     noteReceivers(action);
-    this.#copies.push({ effect, isUndo, view: look(action) });
+    this.#copies.push({ effect, view: isUndo ? undefined : look(action) });
   }
 
   /** A replay runs no action, so only the function can have assigned the variable. */
-  #warnOfAssignment({ effect: { name, action, isOrdinary }, isUndo, view }: Copy): void {
-    const [path] = isOrdinary === isUndo ? [] : changes(view, look(action), false);
+  #warnOfAssignment({ effect: { name, action }, view }: Copy): void {
+    const path = view && findAssigned(view, look(action));
     if (!path) return;
-    this.#warn(isUndo
-      ? `assigns ${path} after undo(), but the step ${name} sees the earlier value; if it needs ` +
-        "the later one, use w.step"
-      : `assigns ${path} before the step ${name} begins, which sees the later value; if it needs ` +
-        "the earlier one, pass that as an argument");
+    this.#warn(`assigns ${path} before the step ${name} begins, which sees the later value; if ` +
+      "it needs the earlier one, pass that as an argument");
   }
 
   #compare({ ending, steps }: Execution): string | undefined {

@@ -4,9 +4,7 @@ import type { Actor } from "../../actor.js";
 import { isPlainObject } from "../../values/json.js";
 import type { Workflow } from "../../workflow.js";
 import { never, resultCodec } from "../code.js";
-import { startRun } from "../frozen/run.js";
 import type { Execution } from "./execution.js";
-import { needsLevel7 } from "./journal.js";
 import {
   planChild, planDetachedChild, planMessage, planResult, planSignal, planSleep, planStep,
   type EffectOptions,
@@ -42,7 +40,6 @@ export class LiveContext {
     this.#execution.checkNotInStep("set the run's progress; use attempt().publish");
     const { name, parts: { progress } } = this.#execution.run.code.type;
     if (!progress) throw new TypeError(`${name} declares no progress`);
-    this.#needLevel5("w.setProgress");
     const text = resultCodec(progress).encode(value);
     if (Buffer.byteLength(text) > PROGRESS_BYTES_MAX) {
       throw new RangeError("a run's progress has at most 16 KiB");
@@ -57,14 +54,8 @@ export class LiveContext {
 
   readonly step = this.options({}).step;
 
-  readonly run = (name: string, action: unknown, options: EffectOptions = {}): LiveStep =>
-    startRun(this.#execution, this.run, name, action, options);
-
-  readonly call = (to: Actor, key: string, name: string, params?: unknown): LiveStep => {
-    const plan = planMessage(this.#execution.run.code, "call", to, key, name, params);
-    if (to.messages.get(name)?.kind === "queries") this.#needLevel5("a query in a workflow");
-    return this.#execution.start(plan);
-  };
+  readonly call = (to: Actor, key: string, name: string, params?: unknown): LiveStep =>
+    this.#execution.start(planMessage(this.#execution.run.code, "call", to, key, name, params));
 
   readonly send = (to: Actor, key: string, name: string, params: unknown): void => {
     const plan = planMessage(this.#execution.run.code, "send", to, key, name, params);
@@ -79,20 +70,14 @@ export class LiveContext {
   readonly child = (child: Workflow, key: string, input: unknown): LiveStep =>
     this.#execution.start(planChild(this.#execution.run.code, child, key, input));
 
-  readonly detachedChild = (child: Workflow, key: string, input: unknown): LiveStep => {
-    const { run } = this.#execution;
-    if (!run.journal.hasLevel7) this.#execution.stick(needsLevel7("w.detachedChild"));
-    return this.#execution.start(planDetachedChild(run.code, child, key, input));
-  };
+  readonly detachedChild = (child: Workflow, key: string, input: unknown): LiveStep =>
+    this.#execution.start(planDetachedChild(this.#execution.run.code, child, key, input));
 
   readonly workflow = (type: Workflow & Actor, key: string) => ({
     signal: (name: string, value: unknown): LiveStep => this.call(type, key, name, value),
     cancel: (): LiveStep => this.call(type, key, "cancel"),
     status: (): LiveStep => this.call(type, key, "status"),
-    result: (): LiveStep => {
-      this.#needLevel5("awaiting another run");
-      return this.#execution.start(planResult(this.#execution.run.code, type, key));
-    },
+    result: (): LiveStep => this.#execution.start(planResult(this.#execution.run.code, type, key)),
   });
 
   readonly race = (given: object): Promise<unknown> => {
@@ -113,10 +98,4 @@ export class LiveContext {
     this.#execution.restart(params.encode(input ?? {}));
     return never();
   };
-
-  #needLevel5(feature: string): void {
-    if (this.#execution.run.journal.hasLevel5) return;
-    throw new TypeError(`${feature} needs feature level 5; upgrade every node, then run ` +
-      "troupectl finish-upgrade");
-  }
 }

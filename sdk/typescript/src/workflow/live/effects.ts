@@ -20,7 +20,7 @@ import type { UndoAttempt } from "../context.js";
 import type { RunView } from "./execution.js";
 import { argumentsOf } from "./plans.js";
 import { findListed, rejectionOf } from "./rejection.js";
-import type { Effect, EffectStep, LiveStep } from "./step.js";
+import type { EffectStep, LiveStep } from "./step.js";
 
 interface Running {
   controller?: AbortController;
@@ -36,16 +36,15 @@ const MESSAGE_BYTES_MAX = 4000;
 /** An aborted action with a permit has this long to return. One that hangs must not keep it. */
 const GRACE_MS = 600_000;
 const RETRY_PERIOD_MS = 12 * HOUR_MS;
-const EVENT_KIB_MAX = { step: 64, run: 1000 };
+const EVENT_KIB_MAX = 64;
 const UNSENT_CHARACTERS_MAX = 16 * 1024 * 1024;
 
 function abort(running: Running, reason: string): void {
   (running.controller ??= new AbortController()).abort(new Error(reason));
 }
 
-/** `w.run` applies `retries` only to an attempt that has thrown. */
 function hasNoAttemptLeft({ entry, plan: { effect } }: EffectStep): boolean {
-  return effect.isOrdinary && entry.attempts > (effect.options.retries ?? Infinity);
+  return entry.attempts > (effect.options.retries ?? Infinity);
 }
 
 /** The permit of a rate is spent when the attempt begins. */
@@ -56,20 +55,15 @@ function holdsPermit({ entry, plan }: EffectStep): boolean {
 /** What `publish` has thrown at an invalid value. No retry can pass that check. */
 const invalidEvents = new WeakSet<object>();
 
-function eventText(value: unknown, kibMax: number): string {
+function eventText(value: unknown): string {
   try {
     const text = writeUntyped(value);
-    if (Buffer.byteLength(text) <= 1024 * kibMax) return text;
-    throw new RangeError(`an event has at most ${kibMax} KiB`);
+    if (Buffer.byteLength(text) <= 1024 * EVENT_KIB_MAX) return text;
+    throw new RangeError(`an event has at most ${EVENT_KIB_MAX} KiB`);
   } catch (error) {
     if (error instanceof Error) invalidEvents.add(error);
     throw error;
   }
-}
-
-export function callAction(effect: Effect, attempt: () => UndoAttempt<unknown>): unknown {
-  const { action, isOrdinary } = effect;
-  return isOrdinary ? action(...argumentsOf(effect)) : action(attempt());
 }
 
 export class Effects {
@@ -128,7 +122,7 @@ export class Effects {
       this.#unreviewed.delete(step);
       this.#startable.delete(step);
       this.#offerable.delete(step);
-      const mayOffer = step.entry.isNew && this.#makesOffers && this.#run.journal.hasLevel5;
+      const mayOffer = step.entry.isNew && this.#makesOffers;
       step.entry.isNew = false;
       const running = this.#attempts.get(step);
       if (step.entry.outcome) {
@@ -178,7 +172,7 @@ export class Effects {
     this.#attempts.set(step, {});
     this.#count(1);
     const timeoutMs = this.#timeoutOf(step) + (holdsPermit(step) ? GRACE_MS : 0);
-    let rest = holdsPermit(step) && this.#run.journal.hasLevel5 ? ',"holds_permit":true' : "";
+    let rest = holdsPermit(step) ? ',"holds_permit":true' : "";
     if (!entry.isReady) {
       entry.isReady = true;
       this.#offered.add(step);
@@ -199,25 +193,13 @@ export class Effects {
   confirm(hasMore: boolean): void {
     if (hasMore && this.#offered.size > 0) return;
     this.#offered.clear();
-    const granted = this.#granted.splice(0);
-    if (granted.length === 0) return;
-    const isOrdinary = ({ plan }: EffectStep): boolean => plan.effect.isOrdinary;
-    this.#confirmed = granted.filter(isOrdinary).reverse().concat(this.#confirmed);
-    granted[0]?.execution.snapshots?.request(granted.filter((step) => !isOrdinary(step))
-      .map((step) => ({
-        step,
-        found: (copy) => this.#attempt(step, copy),
-        missing: (reason) => {
-          this.#close(step, this.#attempts.get(step));
-          this.#end(step, { state: "uncertain", text: shorten(reason) });
-        },
-      })));
+    this.#confirmed = this.#granted.splice(0).reverse().concat(this.#confirmed);
   }
 
   /** Begins a slice with a confirmed attempt, or returns false if there is none. */
   next(): boolean {
     const step = this.#confirmed.pop();
-    if (step) this.#attempt(step, step.plan.effect);
+    if (step) this.#attempt(step);
     return step !== undefined;
   }
 
@@ -261,12 +243,12 @@ export class Effects {
   }
 
   /**
-   * The record decides, so a change of the code changes no key. That of a `w.step` ignores its
-   * number, because branches may start their steps in another order after a restore.
+   * The record decides, so a change of the code changes no key. With a hash, the key ignores the
+   * step's number, because branches may start their steps in another order after a restore.
    */
   #keyOf({ entry, undoes }: EffectStep): string {
     const { number, ordinal, keyChanges, request: { name, check } } = entry;
-    if (!entry.isOrdinary) return hash(`${this.#run.seed}:${number}:${keyChanges}:${name}`);
+    if (!entry.isHashed) return hash(`${this.#run.seed}:${number}:${keyChanges}:${name}`);
     return hash(undoes?.step.kind === "effect"
       ? `${this.#keyOf(undoes.step as EffectStep)}:undo:${undoes.index}:${keyChanges}`
       : `${this.#run.seed}:${check}:${ordinal}:${keyChanges}:${name}`);
@@ -327,8 +309,8 @@ export class Effects {
     return true;
   }
 
-  #attempt(step: EffectStep, effect: Effect): void {
-    const { entry } = step;
+  #attempt(step: EffectStep): void {
+    const { entry, plan: { effect } } = step;
     this.#run.checkLease();
     const running = this.#attempts.get(step);
     if (!running) return;
@@ -372,8 +354,9 @@ export class Effects {
     context.runInAsyncScope(() => origin.run(scope, () => {
       try {
         const { probe } = this.#run.code;
-        const returned = (probe ? probe.attempt(step, attempt(), effect)
-          : within(this.#startSpan(step, running), () => callAction(effect, attempt))) as
+        const { action } = effect;
+        const returned = (probe ? probe.attempt(step, attempt())
+          : within(this.#startSpan(step, running), () => action(...argumentsOf(effect)))) as
           Partial<PromiseLike<unknown>> | undefined;
         if (typeof returned?.then !== "function") return succeed(returned);
         Promise.resolve(returned).then(succeed, fail);
@@ -413,9 +396,9 @@ export class Effects {
     });
   }
 
-  #publish({ entry, plan }: EffectStep, attempt: number, value: unknown): void {
+  #publish({ entry }: EffectStep, attempt: number, value: unknown): void {
     const { journal } = this.#run;
-    const text = eventText(value, EVENT_KIB_MAX[plan.effect.isOrdinary ? "step" : "run"]);
+    const text = eventText(value);
     if (journal.unsentCharacters > UNSENT_CHARACTERS_MAX) {
       throw new RangeError("16 MiB of this run's events wait to be sent; publish less");
     }
@@ -429,21 +412,20 @@ export class Effects {
 
   #reject(step: EffectStep, error: Error, listed: number | undefined): void {
     const { number, outcome, rejection: earlier } = step.entry;
-    const keepsFields = listed !== undefined || !step.plan.effect.isOrdinary;
-    const rejection = keepsFields ? rejectionOf(error, listed) : undefined;
+    const rejection = listed === undefined ? undefined : rejectionOf(error, listed);
     if (!outcome && (rejection ?? earlier)) this.#run.journal.fix({ step: number, rejection });
     if (error.cause !== undefined) {
       this.#run.log.warn(
         `troupe: ${this.#labelOf(step)} has failed: ${describe(error)}${detailsOf(error)}`);
     }
     let text = String(error.message ?? "");
-    // An earlier SDK would give the details of a `w.run` step to the workflow.
-    if (step.entry.isOrdinary) text = withDetails(shorten(text, MESSAGE_BYTES_MAX), error);
+    // Without a hash, a replay gives the whole text to the workflow.
+    if (step.entry.isHashed) text = withDetails(shorten(text, MESSAGE_BYTES_MAX), error);
     this.#end(step, { state: "failed", text: shorten(text) });
   }
 
   #afterException(step: EffectStep, error: unknown): void {
-    const { isOrdinary, options: { rejects } } = step.plan.effect;
+    const { rejects } = step.plan.effect.options;
     const isMisuse = causesOf(error).some((one) => invalidEvents.has(one as object));
     if (isMisuse && !(error instanceof Reject)) {
       return this.#endAtBug(step, describe(error) + detailsOf(error));
@@ -451,11 +433,6 @@ export class Effects {
     const listed = error instanceof Retry ? undefined : findListed(error, rejects);
     if (error instanceof Reject || listed !== undefined) {
       return this.#reject(step, error as Error, listed);
-    }
-    const isSnapshot = step.undoes && !isOrdinary;
-    if (isSnapshot && error instanceof ReferenceError && /before init/.test(error.message)) {
-      return this.#endAtBug(step, `${describe(error)}; an undo action sees the variables as they ` +
-        "were at undo(), so take the step's result from its argument: undo(({ result }) => …)");
     }
     const { attempts, startedMs, queuedForMs } = step.entry;
     const { atMostOnce, retries = atMostOnce ? 0 : Infinity, ...delays } = step.plan.effect.options;
@@ -486,9 +463,7 @@ export class Effects {
     running.span?.end("timeout");
     if (this.#attempts.get(step) !== running) return;
     const { atMostOnce, retries } = step.plan.effect.options;
-    const advice = retries === 0 && atMostOnce === undefined && !step.plan.effect.isOrdinary
-      ? "; retries counts only exceptions, so set atMostOnce if it must not be repeated" : "";
-    this.#run.log.warn(`troupe: ${this.#labelOf(step)}: ${text}${advice}`);
+    this.#run.log.warn(`troupe: ${this.#labelOf(step)}: ${text}`);
     const isFinal = atMostOnce === true || timeouts + 1 >= TIMEOUTS_MAX;
     this.#abandon(step, running, text, () => {
       if (isFinal && !atMostOnce && attempts <= (retries ?? Infinity)) this.#noteUnknown(step);

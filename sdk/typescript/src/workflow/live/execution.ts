@@ -19,7 +19,7 @@
 // so repeats in a replay. A wait without a result never settles, so dropping an execution runs no
 // `catch` or `finally`. When the function has ended, undoing.ts takes its undo and cleanup steps.
 //
-// An execution with a `finder` is a *replica*, which only replays. Simulations and `w.run` use it.
+// An execution with a `finder` is a *replica*, which only replays. Simulations use it.
 
 import { AsyncResource } from "node:async_hooks";
 import type { Actor } from "../../actor.js";
@@ -32,13 +32,11 @@ import type { Logger } from "../../worker/context.js";
 import { describe, detailsOf, locationIn, splitDetails } from "../../worker/location.js";
 import { origin, type RunScope } from "../../worker/rejections.js";
 import { DEADLINE, divergence, never, randomOf, resultCodec, type WorkflowCode } from "../code.js";
-import { planRun } from "../frozen/run.js";
-import type { Snapshots } from "../frozen/snapshots.js";
 import { watchHandlers } from "./awaiters.js";
 import { LiveContext } from "./context.js";
 import { driver } from "./driver.js";
 import {
-  describeRequest, needsLevel7, type Delivery, type Journal, type Notice, type Place,
+  describeRequest, type Delivery, type Journal, type Notice, type Place,
 } from "./journal.js";
 import { planMessage, planSleep, planStep, type EffectOptions } from "./plans.js";
 import { Races } from "./races.js";
@@ -97,7 +95,7 @@ function causeOf(error: unknown): unknown {
 function failsRun(error: unknown): error is Error {
   const step = sources.get(error as object);
   if (!step) return error instanceof Reject || error instanceof RunCancelled;
-  if (error instanceof StepUncertain) return !!step.plan.effect?.isOrdinary && step.undoSteps > 0;
+  if (error instanceof StepUncertain) return step.kind === "effect" && step.undoSteps > 0;
   const { run, steps } = step.execution;
   // `resume` repeats a call whose handler threw, but only until the next step starts.
   const isRepairable = run.journal.stops && steps.length === step.stepsAtDelivery;
@@ -121,8 +119,6 @@ export class Execution {
   shouldRestart = false;
   /** The last one that the function has set, as JSON. */
   progress: string | undefined;
-  /** Only once the function has used `w.run`. */
-  snapshots: Snapshots | undefined;
   /** How many actions the function has passed. */
   actions = 0;
   /** The actions that may still need an attempt, by their index. */
@@ -202,11 +198,11 @@ export class Execution {
     return { ...repair, can_undo: canUndo && !this.#undoing.hasBegun };
   }
 
-  /** The members of its `end` or `restart` from level 7, each after a comma. */
+  /** The members of its `end` or `restart`, each after a comma. */
   get outcomeMembers(): string {
-    const { hasLevel7, isStrict } = this.run.journal;
+    const { isStrict } = this.run.journal;
     const kind = this.ending?.kind;
-    if (!hasLevel7 || kind === "stuck") return "";
+    if (kind === "stuck") return "";
     const hasUndo = isStrict && kind !== "failed" && this.#undoing.hasOwnUndoSteps;
     const members = hasUndo ? ',"has_undo":true' : "";
     if (kind !== "restart" && this.#undoing.hasLeftWork) return `${members},"left_work":true`;
@@ -238,7 +234,6 @@ export class Execution {
   /** Begins the next slice, or returns false if the execution must wait. */
   next(): boolean {
     if (!this.#hasBegun) return this.#begin();
-    this.snapshots?.noteWait();
     this.#abandonLosers();
     while (!this.ending) {
       if (this.#throwCancellations()) return true;
@@ -316,9 +311,7 @@ export class Execution {
   /** Recorded cleanup steps must repeat, so the journal says after which one undoing began. */
   isCancelledByNow(): boolean {
     const { journal } = this.run;
-    // Below level 6, a replay cannot tell that the run has completed already.
-    const isOpen = journal.hasLevel6 && !journal.hasEnded && !this.#finder &&
-      this.steps.length >= this.#recordedSteps;
+    const isOpen = !journal.hasEnded && !this.#finder && this.steps.length >= this.#recordedSteps;
     if (isOpen && journal.isCancelRequested && journal.undoneFrom === undefined) {
       journal.fix({ undoneFrom: this.steps.length });
     }
@@ -352,7 +345,6 @@ export class Execution {
   /** Ignores whatever the function still does. */
   drop(): void {
     this.stick("the run is no longer live");
-    this.snapshots?.drop();
   }
 
   /** For the function. */
@@ -393,7 +385,6 @@ export class Execution {
     if (mayAct && plan.effect) this.#noteAction(plan.effect, false);
     if (mayAct) this.#passResumePoints();
     const isDeadline = plan.request.do === "sleep" && plan.request.name === DEADLINE;
-    if (mayAct && !isDeadline) this.snapshots?.noteMove();
     if (mayAct && (isShielded || !this.#isStopping)) {
       const step = this.record(plan, isShielded);
       if (!isDeadline) this.#isInShield = isShielded;
@@ -414,19 +405,13 @@ export class Execution {
     const { request, effect } = plan;
     let entry = journal.steps[this.steps.length];
     if (!entry && !this.#finder) {
-      if (effect?.options.limit?.perMs && !journal.hasLevel5) {
-        this.stick(
-          "a rate needs feature level 5; upgrade every node, then run troupectl finish-upgrade");
-        return new LiveStep(this, plan, isShielded);
-      }
       const members = isShielded ? `${plan.members},"shielded":true` : plan.members;
       entry = journal.start(request, members, this.run.clockMs(), !!effect?.options.limit);
     }
     const known = entry?.request;
     const isSame = known?.do === request.do && (known.name ?? "") === request.name &&
       (known.type ?? "") === (request.type ?? "") && (known.key ?? "") === (request.key ?? "");
-    // `w.run` has no arguments, and may become `w.step` under a run.
-    const isComparable = !effect || effect.isOrdinary === entry?.isOrdinary;
+    const isComparable = !effect || entry?.isHashed;
     if (!entry || !isSame || (isComparable && (known.check ?? "") !== (request.check ?? ""))) {
       const change = isSame ? "now has other arguments" : `is now ${describeRequest(request)}`;
       const label = `step ${this.steps.length + 1}${known ? ` (${describeRequest(known)})` : ""}`;
@@ -434,7 +419,7 @@ export class Execution {
       this.stick(describe(error, this.run.code.location));
       return new LiveStep(this, plan, isShielded);
     }
-    const step = new (plan.Step ?? LiveStep)(this, plan, isShielded, entry);
+    const step = new LiveStep(this, plan, isShielded, entry);
     this.#failures.noteStep(this.#position);
     this.#timeReads = 0;
     this.steps.push(step);
@@ -443,20 +428,15 @@ export class Execution {
     return step;
   }
 
-  /** `options` are those of `undoOptions`. Released programs never call that, or `cleanup`. */
+  /** `options` are those of `undoOptions`. */
   addUndo(
-    step: LiveStep, kind: "undo" | "cleanup", [first, ...rest]: unknown[], options?: EffectOptions,
+    step: LiveStep, kind: "undo" | "cleanup", [first, ...rest]: unknown[], options: EffectOptions,
   ): void {
     if (step.isPassive) throw new TypeError(`${step.label} has nothing to undo`);
     const name = `${kind} ${step.plan.effect?.name ?? step.plan.request.name}`;
-    let plan: Plan;
-    if (typeof first !== "function" && typeof rest[0] === "string") {
-      plan = planMessage(this.run.code, "call", first as Actor, rest[0], String(rest[1]), rest[2]);
-    } else if (kind === "cleanup" || options || step.plan.effect?.isOrdinary) {
-      plan = planStep(name, first, rest, options ?? {}, this.nextPlace, () => "null");
-    } else {
-      plan = planRun(this, name, first, rest[0] ?? {});
-    }
+    const plan = typeof first !== "function" && typeof rest[0] === "string"
+      ? planMessage(this.run.code, "call", first as Actor, rest[0], String(rest[1]), rest[2])
+      : planStep(name, first, rest, options, this.nextPlace, () => "null");
     if (!this.#mayAct()) return;
     if (plan.effect) this.#noteAction(plan.effect, true);
     if (step.entry) this.#undoing.add(step, plan, kind === "cleanup");
@@ -475,7 +455,7 @@ export class Execution {
     const deadline = this.start(planSleep(ms, DEADLINE));
     const read = (index: number, ended: LiveStep): unknown => {
       if (index > 0) return undefined;
-      return ended.plan.effect?.isOrdinary ? this.#read(ended) ?? null : this.#read(ended);
+      return ended.kind === "effect" ? this.#read(ended) ?? null : this.#read(ended);
     };
     return this.#wait([step, deadline], read).finally(() => this.#abandon(deadline));
   }
@@ -503,7 +483,7 @@ export class Execution {
     const { text = "", unreadable } = step.entry?.outcome ?? {};
     try {
       if (unreadable) throw new InvalidValue(unreadable);
-      return step.plan.decode(text, step.entry?.isOrdinary ?? false);
+      return step.plan.decode(text, step.entry?.isHashed ?? false);
     } catch (error) {
       if (this.#undoInstead()) return never();
       this.stick(`the result of ${step.label} cannot be read: ` +
@@ -533,10 +513,6 @@ export class Execution {
     this.#hasBegun = true;
     this.#isLogging = !this.#finder && (isFresh || this.#isLastAfterResume());
     const cancellation = journal.isStrict ? "strict" : code.cancellation; // Its parent may own it.
-    if (isFresh && cancellation === "strict" && !journal.hasLevel7) {
-      this.stick(needsLevel7('cancellation: "strict"'));
-      return false;
-    }
     if (isFresh && cancellation && cancellation !== "interrupt") journal.fix({ cancellation });
     let input: unknown;
     try {
@@ -585,7 +561,7 @@ export class Execution {
       if (this.#undoInstead()) return;
       const { journal } = this.run;
       const timeReads = this.#timeReads;
-      if (timeReads > 0 && journal.hasLevel5 && !this.#finder) journal.fix({ timeReads });
+      if (timeReads > 0 && !this.#finder) journal.fix({ timeReads });
       if (!isFromStep(error)) return this.#stickAtBug(error, repair);
       const [, details] = splitDetails(sources.get(error)?.entry?.outcome?.text);
       this.stick(error.message + details, repair);
@@ -852,7 +828,6 @@ export class Execution {
   }
 
   #enterSlice(): true {
-    this.snapshots?.noteMove();
     driver.current = this;
     return true;
   }

@@ -60,8 +60,8 @@ export interface Request {
   check?: string;
 }
 
-/** Begins the `check` of an effect that `w.step` has recorded. */
-export const ORDINARY = "=";
+/** Begins the `check` of an effect, and precedes the hash of its arguments. */
+export const ARGUMENTS_MARK = "=";
 
 /** One step. The members from `isReady` on concern effects. */
 export class Entry {
@@ -103,8 +103,12 @@ export class Entry {
     this.queuedAtMs = startedMs;
   }
 
-  get isOrdinary(): boolean {
-    return this.request.check?.startsWith(ORDINARY) ?? false;
+  /**
+   * Whether the record has a hash of the effect's arguments, even of none. The former `w.run` wrote
+   * no hash, and had its own forms of key, result and error, which such a step keeps.
+   */
+  get isHashed(): boolean {
+    return this.request.check?.startsWith(ARGUMENTS_MARK) ?? false;
   }
 
   endWait(timeMs: number): void {
@@ -167,7 +171,7 @@ interface Bug {
   steps: number;
 }
 
-/** Below level 5 a `failure` has no `cause`, and its error stands for it. */
+/** A `failure` that was stored below level 5 has no `cause`, and its error stands for it. */
 const TIMED_OUT = /^attempt \d+ timed out/;
 const RECORDS_MAX = 1000;
 /** In one record. */
@@ -182,10 +186,6 @@ export function describeRequest({ do: kind, name, type, key }: Request): string 
   if (kind === "child") return `${name === UNDO_CHILD ? "undo of " : ""}child ${type}/${key}`;
   if (kind === "call" && name === DETACH) return `detached child ${type}/${key}`;
   return `${kind}${name && ` ${name}`}${type ? ` to ${type}/${key}` : ""}`;
-}
-
-export function needsLevel7(feature: string): string {
-  return `${feature} needs feature level 7; upgrade every node, then run troupectl finish-upgrade`;
 }
 
 function stored(value: unknown, unreadable: string | undefined): Stored {
@@ -205,9 +205,6 @@ export class Journal {
   /** That of the cancellation's arrival, or 0. */
   cancelOrder = 0;
   isUndoRequested = false;
-  hasLevel5 = false;
-  hasLevel6 = false;
-  hasLevel7 = false;
   /** Before this owner took the run. */
   hasEnded = false;
   /** How many steps had started when a cancellation overtook the function's return. */
@@ -269,9 +266,6 @@ export class Journal {
       case "start":
         this.input = stored(record.input ?? {}, record.unreadable);
         this.startedMs = timeMs;
-        this.hasLevel5 = (record.level ?? 4) >= 5;
-        this.hasLevel6 = (record.level ?? 4) >= 6;
-        this.hasLevel7 = (record.level ?? 4) >= 7;
         if (record.strict) this.cancellation = "strict";
         this.hasEnded = record.has_ended ?? false;
         this.bytes += this.input.text.length;
@@ -317,7 +311,7 @@ export class Journal {
   end(entry: Entry, { state, text }: StepEnd, timeMs: number): void {
     if (entry.outcome) return;
     const hasEarlier = entry.attempts > 1 || entry.ranBefore;
-    const mayHaveRun = this.hasLevel5 && state === "failed" && hasEarlier;
+    const mayHaveRun = state === "failed" && hasEarlier;
     entry.outcome = { state, text, order: ++this.#arrivals, timeMs, mayHaveRun };
     this.bytes += text.length;
     const member = state === "completed" ? "text" : "error";
@@ -328,15 +322,13 @@ export class Journal {
 
   fail(entry: Entry, cause: FailureCause, error: string, timeMs: number, retryMs: number): void {
     this.#noteFailure(entry, cause, error, timeMs + retryMs);
-    this.#write(JSON.stringify({
-      kind: "failure", step: entry.number, error, retry_ms: retryMs,
-      cause: this.hasLevel5 ? cause : undefined,
-    }));
+    this.#write(
+      JSON.stringify({ kind: "failure", step: entry.number, error, retry_ms: retryMs, cause }));
   }
 
   /** Before a replay. A journal that went on without this record replays as it always has. */
   recordResume(): void {
-    if (this.#resumedMs === undefined || !this.hasLevel5) return;
+    if (this.#resumedMs === undefined) return;
     const resumed = {
       deliveries: this.deliveries.length,
       steps: this.steps.length,
@@ -363,11 +355,10 @@ export class Journal {
 
   /** Shows the run's error, and cancels these children. */
   beginUndoing(error: string, children: readonly number[]): void {
-    if (!this.hasLevel6 || this.hasEnded) return;
+    if (this.hasEnded) return;
     for (let first = 0; first === 0 || first < children.length; first += NAMED_STEPS_MAX) {
       const steps = children.slice(first, first + NAMED_STEPS_MAX);
-      const level = this.hasLevel7 ? SDK_LEVEL : undefined;
-      this.#write(JSON.stringify({ kind: "undo", error: shorten(error), steps, level }));
+      this.#write(JSON.stringify({ kind: "undo", error: shorten(error), steps, level: SDK_LEVEL }));
     }
   }
 
@@ -413,7 +404,7 @@ export class Journal {
 
   #add(request: Request, startedMs: number, isLimited: boolean): Entry {
     const entry = new Entry(this.steps.length + 1, request, startedMs, isLimited);
-    if (entry.isOrdinary) {
+    if (entry.isHashed) {
       const identity = request.check + request.name;
       entry.ordinal = this.#alike.get(identity) ?? 0;
       this.#alike.set(identity, entry.ordinal + 1);

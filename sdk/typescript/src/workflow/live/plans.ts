@@ -12,11 +12,11 @@ import {
   type WorkflowCode,
 } from "../code.js";
 import type { Limit, StepOptions } from "../context.js";
-import { ORDINARY, type Entry } from "./journal.js";
+import { ARGUMENTS_MARK, type Entry } from "./journal.js";
 import type { Effect, Plan } from "./step.js";
 
 export type EffectOptions = StepOptions & { result?: z.ZodType };
-export type Place = Pick<Effect, "index" | "nowMs">;
+type Place = Pick<Effect, "index" | "nowMs">;
 
 const OPTIONS =
   ["result", "retries", ...DELAY_OPTIONS, "timeoutMs", "atMostOnce", "limit", "rejects"];
@@ -58,7 +58,10 @@ export function checkEffect(action: unknown, options: EffectOptions): void {
   if (typeof action !== "function") throw new TypeError("a step needs a function, not its result");
   checkOptions(options, OPTIONS, "a step's options");
   for (const option of DELAY_OPTIONS) milliseconds(options[option] ?? 0, option);
-  const { timeoutMs = 1, atMostOnce = false, rejects = [] } = options;
+  const { retries = 0, timeoutMs = 1, atMostOnce = false, rejects = [] } = options;
+  if (!(typeof retries === "number" && retries >= 0)) {
+    throw new RangeError(`retries must be a number from 0, not ${retries}`);
+  }
   if (!(milliseconds(timeoutMs, "timeoutMs") >= 1 && timeoutMs <= 24 * HOUR_MS)) {
     throw new RangeError(`timeoutMs must be from 1 ms to 24 hours, not ${timeoutMs}`);
   }
@@ -68,29 +71,14 @@ export function checkEffect(action: unknown, options: EffectOptions): void {
   }
 }
 
-/** What `w.step` and `w.run` have in common. `write` is for a result without a schema. */
-export function planEffect(
-  name: string, action: unknown, given: EffectOptions, place: Place, write: Effect["encode"],
-): Plan & { effect: Effect } {
-  checkEffect(action, given);
-  const options = { ...given };
-  const { limit, result } = options;
-  const codec = result && resultCodec(result);
-  const encode = codec ? (value: unknown) => codec.encode(value) : write;
-  return {
-    request: { do: "effect", name: recordedName(name) },
-    members: limit === undefined ? "" : limitMember(limit),
-    decode: codec ? (text) => codec.decodeStrictly(text) : untyped,
-    effect: {
-      name, action: action as Effect["action"], isOrdinary: false, args: undefined, options, encode,
-      index: place.index, nowMs: place.nowMs, context: new AsyncResource("troupe"),
-    },
-  };
-}
-
 /** Most steps return nothing, so that has the plain text, and null needs a tag. */
 function writeStepResult(value: unknown): string {
   return value === null ? '{"$tagged":null}' : writeExactly(value ?? null);
+}
+
+/** A step that was recorded without a hash of its arguments gives null in both cases. */
+function readStepResult(text: string, isHashed: boolean): unknown {
+  return isHashed && text === "null" ? undefined : untyped(text);
 }
 
 function writeArguments(name: string, args: unknown[]): string {
@@ -101,27 +89,30 @@ function writeArguments(name: string, args: unknown[]): string {
   }
 }
 
+/** `write` is for a result without a schema. */
 export function planStep(
-  name: string, action: unknown, args: unknown[], options: EffectOptions, place: Place,
+  name: string, action: unknown, args: unknown[], given: EffectOptions, place: Place,
   write = writeStepResult,
 ): Plan {
-  const { request, members, decode, effect } = planEffect(name, action, options, place, write);
-  const { retries = 0 } = options;
-  if (!(typeof retries === "number" && retries >= 0)) {
-    throw new RangeError(`retries must be a number from 0, not ${retries}`);
-  }
+  checkEffect(action, given);
+  const options = { ...given };
+  const recorded = recordedName(name);
+  const members = options.limit === undefined ? "" : limitMember(options.limit);
+  const codec = options.result && resultCodec(options.result);
   const text = writeArguments(name, args);
   const compared = [...args];
   while (compared.length > 0 && compared.at(-1) === undefined) compared.pop();
   const shown = Buffer.byteLength(text) > SHOWN_BYTES_MAX
     ? ',"truncated":true' : `,"shown":${JSON.stringify(text)}`;
-  // A spread that adds a member gives each copy its own hidden class in V8, which slows every use.
   return {
-    request: { do: "effect", name: request.name, check: ORDINARY + hash(writeEssence(compared)) },
+    request: { do: "effect", name: recorded, check: ARGUMENTS_MARK + hash(writeEssence(compared)) },
     members: args.length > 0 ? members + shown : members,
-    decode: (result, isOrdinary) =>
-      (isOrdinary && result === "null" && !options.result ? undefined : decode(result, isOrdinary)),
-    effect: { ...effect, isOrdinary: true, args: text },
+    decode: codec ? (result) => codec.decodeStrictly(result) : readStepResult,
+    effect: {
+      name, action: action as Effect["action"], args: text, options,
+      encode: codec ? (value) => codec.encode(value) : write,
+      index: place.index, nowMs: place.nowMs, context: new AsyncResource("troupe"),
+    },
   };
 }
 

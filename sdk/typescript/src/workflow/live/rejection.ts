@@ -7,6 +7,7 @@ import { readUntyped, writeResult } from "../../values/tagged.js";
 import type { ErrorClass } from "../context.js";
 
 export interface Rejection {
+  /** Absent in what the former `w.run` has recorded for any subclass of Reject. */
   listed?: number;
   /** Each with its value as JSON, or the reason why it has none. */
   fields: { name: string; text?: string; problem?: string }[];
@@ -23,12 +24,10 @@ export function findListed(
   return best && rejects.indexOf(best);
 }
 
-/** Undefined if the message says everything. */
-export function rejectionOf(error: Error, listed: number | undefined): Rejection | undefined {
+export function rejectionOf(error: Error, listed: number): Rejection {
   let left = CHARACTERS_MAX;
   const names = Object.keys(error).filter((name) => !["name", "message", "stack"].includes(name));
-  if (listed !== undefined) names.push("name");
-  const fields = names.flatMap((name): Rejection["fields"] => {
+  const fields = [...names, "name"].flatMap((name): Rejection["fields"] => {
     try {
       const value: unknown = Reflect.get(error, name);
       const text = writeResult(value);
@@ -40,7 +39,7 @@ export function rejectionOf(error: Error, listed: number | undefined): Rejection
       return name === "cause" ? [] : [{ name, problem: messageOf(problem) }];
     }
   });
-  return fields.length > 0 ? { listed, fields } : undefined;
+  return { listed, fields };
 }
 
 /** It calls no constructor, whose parameters are unknown. */

@@ -23,7 +23,7 @@ export function hasReached(here: Place, place: Place): boolean {
 
 export function isAtMostOnce({ plan }: LiveStep): boolean {
   const { atMostOnce, retries } = plan.effect?.options ?? {};
-  return atMostOnce === true || (plan.effect?.isOrdinary === true && retries === 0);
+  return atMostOnce === true || retries === 0;
 }
 
 function isRepeatable({ entry, kind, isWithdrawn }: LiveStep, isRetry: boolean): boolean {

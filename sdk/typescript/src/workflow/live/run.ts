@@ -194,7 +194,7 @@ export class LiveRun implements Job {
     this.#isPaused = this.turnId !== "" && nowMs - this.#drivenSinceMs > REPLAY_MS_PER_TURN;
     for (let contents; !this.#isPaused && (contents = this.#contents)?.execution;) {
       const { effects, execution, journal } = contents;
-      if (effects.next() || execution.snapshots?.next()) return true;
+      if (effects.next()) return true;
       if (!this.#isOutdated && execution.next()) return true;
       if (execution.hasDiverged && this.#earlier) {
         this.#replayEarlier(contents, this.#earlier);
@@ -230,8 +230,7 @@ export class LiveRun implements Job {
     const ending = journal.hasUnsent || this.#isOutdated ? undefined : execution?.ending;
     if (ending && !this.#isEndSent && !(ending.kind === "restart" && effects.hasPending)) {
       this.#isEndSent = true;
-      const repair = journal.hasLevel5 ? execution?.repair : undefined;
-      records.push(endRecord(ending, repair, execution?.outcomeMembers));
+      records.push(endRecord(ending, execution?.repair, execution?.outcomeMembers));
     }
     const isIdle = !journal.hasUnsent && !effects.hasAttempts;
     const releases = this.mustRelease && isIdle;
@@ -275,7 +274,6 @@ export class LiveRun implements Job {
     this.#earlier?.records.push(record);
     if (record.kind === "terminate") {
       this.#isOutdated = this.mustRelease = true;
-      execution?.snapshots?.drop();
       return effects.terminate();
     }
     if (execution && (record.kind === "resume" || record.kind === "repeat")) {

@@ -13,8 +13,6 @@ import type { Wait } from "./waits.js";
 export interface Effect {
   readonly name: string;
   readonly action: (...args: unknown[]) => unknown;
-  /** It follows the rules of `w.step`, and not those of `w.run`. */
-  readonly isOrdinary: boolean;
   /** As JSON, for as long as an attempt may need them. */
   args?: string;
   readonly options: StepOptions;
@@ -31,16 +29,15 @@ export interface Plan {
   readonly request: Request;
   /** Further members of its record, each after a comma. */
   readonly members: string;
-  /** `isOrdinary` is that of the step's record. */
-  readonly decode: (text: string, isOrdinary: boolean) => unknown;
+  /** `isHashed` is that of the step's record. */
+  readonly decode: (text: string, isHashed: boolean) => unknown;
   readonly effect?: Effect;
-  readonly Step?: typeof LiveStep;
 }
 
 /** A step that has an effect and a record. */
 export type EffectStep = LiveStep & { entry: Entry; plan: { effect: Effect } };
 
-export type Settled<T> = ((value: unknown) => T | PromiseLike<T>) | null;
+type Settled<T> = ((value: unknown) => T | PromiseLike<T>) | null;
 
 export class LiveStep extends Contender implements Step<unknown> {
   readonly waits = new Set<Wait>();
@@ -69,7 +66,7 @@ export class LiveStep extends Contender implements Step<unknown> {
   undoSteps = 0;
   /** For one of those: that step, and which of them this is. */
   undoes: { step: LiveStep; index: number } | undefined;
-  #undoOptions: StepOptions | undefined;
+  #undoOptions: StepOptions = {};
 
   /** A step without an entry was started too late, and has no record. */
   constructor(
@@ -103,11 +100,11 @@ export class LiveStep extends Contender implements Step<unknown> {
   /** Of a step that has failed, without what only operators see. */
   get failureMessage(): string {
     const text = this.entry?.outcome?.text ?? "";
-    return this.entry?.isOrdinary ? withoutDetails(text) : text;
+    return this.entry?.isHashed ? withoutDetails(text) : text;
   }
 
-  get then(): <A, B>(resolved?: Settled<A>, rejected?: Settled<B>) => Promise<A | B> {
-    return (resolved, rejected) => this.execution.resultOf(this).then(resolved, rejected);
+  then<A, B>(resolved?: Settled<A>, rejected?: Settled<B>): Promise<A | B> {
+    return this.execution.resultOf(this).then(resolved, rejected);
   }
 
   catch<B>(rejected?: Settled<B>): Promise<unknown> {
@@ -138,7 +135,7 @@ export class LiveStep extends Contender implements Step<unknown> {
   }
 
   cancel(): void {
-    if (!this.plan.effect?.isOrdinary) throw new TypeError("only a w.step can be cancelled");
+    if (!this.plan.effect) throw new TypeError("only a w.step can be cancelled");
     this.execution.withdraw(this);
   }
 

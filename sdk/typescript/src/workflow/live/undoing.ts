@@ -174,7 +174,6 @@ export class Undoing {
       if (entry.isReported) continue;
       const text = shorten(`${label} was cancelled but has completed, and has no undo step`);
       run.log.warn(`troupe: ${run.label}: ${text}`);
-      if (!journal.hasLevel5) continue;
       journal.deliver({ timeMs: this.#execution.nowMs, step: entry.number, isPeek: true }, text);
     }
   }

@@ -1,4 +1,4 @@
-// Runs the function of a `w.run` in an actor of its own, so that it does not block its run.
+// Runs the function of a step in an actor of its own, so that it does not block its run.
 
 import { Reject, Retry } from "../../errors.js";
 import { shorten } from "../../values/json.js";
@@ -39,9 +39,12 @@ async function attempt(c: ItemContext, effect: Effect, label: string): Promise<O
   if (ageMs > retryPeriodMs + LATE_MS) {
     return { state: "uncertain", text: "it is too old for another attempt" };
   }
+  if (c.attempt > retries + 1) {
+    return { state: "uncertain", text: `attempt ${c.attempt - 1} timed out or was lost` };
+  }
   let value: unknown;
   try {
-    value = await action(attemptOf(c));
+    value = await action();
   } catch (error) {
     const isListed = !(error instanceof Retry) && findListed(error, options.rejects) !== undefined;
     if (error instanceof Reject || isListed) {

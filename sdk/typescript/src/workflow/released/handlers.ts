@@ -1,12 +1,11 @@
-// The earlier workflow engine. It serves the runs of app versions that were registered below
-// feature level 4 or by an earlier SDK, and gets no new features. For today's engine, start with
-// ../live/execution.ts.
+// The earlier workflow engine. It only finishes the runs of app versions that were first registered
+// before 0.3.0, and gets no new features. For today's engine, start with ../live/execution.ts.
 //
 // Here the server knows nothing of workflows. A run is an ordinary actor, whose state has its whole
 // history as JSON (journal.ts). Each message, such as a signal or a step's result, is added to that
 // history (run.ts). The workflow's function is then called again from its start, and its earlier
 // steps return their recorded results (replay.ts). Where it must wait, the handler ends, and sends
-// the new steps as messages. The function of a `w.run` runs in a second actor, which replays the
+// the new steps as messages. The function of a step runs in a second actor, which replays the
 // history to find it (effects.ts).
 //
 // This file has the handlers of those two actor types.

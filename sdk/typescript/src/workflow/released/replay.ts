@@ -5,20 +5,18 @@
 // many branches wait at once. A wait without a result never settles, so no `catch` or `finally`
 // sees a suspension.
 
-import type * as z from "zod";
-import { checkOptions, type Actor } from "../../actor.js";
+import type { Actor } from "../../actor.js";
 import { Cancelled, Reject, StepFailed, StepUncertain } from "../../errors.js";
 import type { Codec } from "../../values/codec.js";
 import { isPlainObject, parseJson } from "../../values/json.js";
-import { readUntyped, writeExactly, writeUntyped } from "../../values/tagged.js";
+import { readUntyped, writeExactly } from "../../values/tagged.js";
 import { checkKey, checkReceiver, milliseconds } from "../../worker/context.js";
 import { describe } from "../../worker/location.js";
 import type { Workflow } from "../../workflow.js";
 import {
-  DEADLINE, DELAY_OPTIONS, divergence, DUE_MS_MAX, needsLiveRuns, never, randomOf, resultCodec,
-  type WorkflowCode,
+  DEADLINE, divergence, DUE_MS_MAX, needsLiveRuns, never, randomOf, resultCodec, type WorkflowCode,
 } from "../code.js";
-import type { Attempt, Step, StepOptions } from "../context.js";
+import type { Step, StepOptions } from "../context.js";
 import { checkEffect, type EffectOptions } from "../live/plans.js";
 import {
   describeRequest, STEPS_MAX, targetOf,
@@ -27,7 +25,8 @@ import {
 
 export interface Effect {
   name: string;
-  action: (attempt: Attempt) => unknown;
+  /** With its arguments. */
+  action: () => unknown;
   options: StepOptions;
   encode: (result: unknown) => string;
 }
@@ -201,7 +200,7 @@ export class Replay {
     void this.#runFunction();
     do await quiet(); while (!this.#ending && this.#wakeNext());
     if (this.#waits.length === 0) {
-      this.#stick(`the workflow awaits something that is not a step; do I/O in w.run, and wait ` +
+      this.#stick(`the workflow awaits something that is not a step; do I/O in w.step, and wait ` +
         `with w.sleep (${this.#code.location ?? this.#code.type.name})`);
     }
     this.#ending ??= { kind: "waiting", text: "" };
@@ -264,7 +263,7 @@ export class Replay {
 
   #checkCaller(): void {
     if (!this.#isInEffect) return;
-    throw new Error("the function of a w.run cannot start or await steps; move them out of it");
+    throw new Error("the function of a step cannot start or await steps; move them out of it");
   }
 
   /** `params` has encoded the arguments of a message or child. */
@@ -354,24 +353,20 @@ export class Replay {
     return this.#start({ kind, name, to, args }, (text) => result.decodeText(text), codec);
   }
 
-  #effect(
-    name: string, action: Effect["action"], options: StepOptions & { result?: z.ZodType } = {},
-    write = writeUntyped,
-  ): ReplayedStep {
+  #effect(name: string, fn: unknown, args: unknown[], options: EffectOptions): ReplayedStep {
     checkKey(name, "a step's name");
-    if (typeof action !== "function") throw new TypeError("w.run needs a function, not its result");
+    checkEffect(fn, options);
     for (const option of ["timeoutMs", "atMostOnce", "limit"]) {
       if (option in options) this.reject(option);
     }
-    checkOptions(options, ["result", "retries", "rejects", ...DELAY_OPTIONS], "w.run");
-    for (const option of DELAY_OPTIONS) milliseconds(options[option] ?? 0, option);
     const codec = options.result && resultCodec(options.result);
     const step = this.#start({ kind: "effect", name },
       (text) => (codec ? codec.decodeText(text) : readUntyped(parseJson(text))));
     const { find } = this.#options;
     if (find?.number === step.number && !this.#ending) {
       this.#ending = { kind: "waiting", text: "" };
-      const encode = (result: unknown): string => codec?.encode(result) ?? write(result);
+      const encode = (result: unknown): string => codec?.encode(result) ?? writeExactly(result);
+      const action = (): unknown => (fn as (...args: unknown[]) => unknown)(...args);
       this.#isInEffect = true;
       find.found({ name, action, options, encode });
       this.#isInEffect = false;
@@ -386,10 +381,7 @@ export class Replay {
     const now = (): Date => new Date(this.#nowMs);
     const reject = (feature: string): never => this.reject(feature);
     const options = (given: EffectOptions) => ({
-      step: (name: string, action: (...args: unknown[]) => unknown, ...args: unknown[]) => {
-        checkEffect(action, given);
-        return this.#effect(name, () => action(...args), given, writeExactly);
-      },
+      step: (name: string, fn: unknown, ...args: unknown[]) => this.#effect(name, fn, args, given),
     });
     return {
       key,
@@ -412,7 +404,6 @@ export class Replay {
       log: (text: string) => {
         if (this.#lastOrder > loggedUpTo && !this.#ending) log?.(text);
       },
-      run: this.#effect.bind(this),
       options,
       step: options({}).step,
       call: (to: Actor, key: string, name: string, params: unknown) =>

@@ -1,23 +1,12 @@
-// Notices changes of the outer variables that a function names, and of their properties.
+// Notices assignments to the outer variables that a function names, and to their properties.
 
 import { types } from "node:util";
 import { isPlainObject } from "../../values/json.js";
 import { outerVariables, sourceOf } from "./closures.js";
 
-/** What a variable or property holds at one moment. */
-interface Seen {
-  value: unknown;
-  /** The first values inside it that hold no others. */
-  leaves: unknown[];
-  /** Of all its containers. */
-  size: number;
-}
+/** What variables and properties hold at one moment, by their path, such as "order.id". */
+export type View = Map<string, unknown>;
 
-/** By path, such as "order.id". */
-export type View = Map<string, Seen>;
-
-const LEAVES_MAX = 1000;
-const DEPTH_MAX = 4;
 /** An action may use a variable through this many functions. */
 const CALLS_MAX = 2;
 
@@ -42,24 +31,6 @@ export function isData(value: unknown): boolean {
     (isPlainObject(value) || Array.isArray(value) || value instanceof Map || value instanceof Set);
 }
 
-function see(value: unknown): Seen {
-  const seen: Seen = { value, leaves: [], size: 0 };
-  let budget = LEAVES_MAX;
-  const visit = (one: unknown, depth: number): void => {
-    if (!isData(one) || depth === DEPTH_MAX) return void seen.leaves.push(one);
-    const members = isPlainObject(one)
-      ? Object.keys(one).map((key): unknown => Object.getOwnPropertyDescriptor(one, key)?.value)
-      : one as unknown[] | Set<unknown>;
-    seen.size += Array.isArray(members) ? members.length : members.size;
-    for (const member of members.values()) {
-      if (budget-- <= 0) return;
-      visit(member, depth + 1);
-    }
-  };
-  visit(value, 0);
-  return seen;
-}
-
 /** Calls no getter. */
 export function look(action: object, calls = 0): View {
   const all: View = new Map();
@@ -74,19 +45,18 @@ export function look(action: object, calls = 0): View {
       if (!own && name in (value as object)) break;
       [value, reached] = [own?.value as unknown, `${reached}.${name}`];
     }
-    if (typeof value !== "function") all.set(reached, see(value));
+    if (typeof value !== "function") all.set(reached, value);
     else if (calls < CALLS_MAX) for (const inner of look(value, calls + 1)) all.set(...inner);
   }
   return all;
 }
 
-/** The paths that hold another value. With `isDeep`, also those whose value has changed inside. */
-export function changes(before: View, after: View, isDeep: boolean): string[] {
-  return [...before].flatMap(([path, old]) => {
+/** The first path that holds another value. */
+export function findAssigned(before: View, after: View): string | undefined {
+  return [...before].find(([path, old]) => {
     // `id.length` ends at `id` while that is unset.
-    const now = after.get(path) ?? [...after].find(([one]) => one.startsWith(`${path}.`))?.[1];
-    const isSame = !now || (Object.is(old.value, now.value) && (!isDeep ||
-      (old.size === now.size && old.leaves.every((leaf, at) => Object.is(leaf, now.leaves[at])))));
-    return isSame ? [] : path;
-  });
+    const now =
+      after.has(path) ? path : [...after.keys()].find((one) => one.startsWith(`${path}.`));
+    return now !== undefined && !Object.is(old, after.get(now));
+  })?.[0];
 }
