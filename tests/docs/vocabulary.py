@@ -42,7 +42,7 @@ REPLACEMENTS = {
 PAGES_WITHOUT_LEVELS = ("README.md", "docs/tutorials/*.md", "docs/concepts/*.md",
                         "docs/cookbook/*.md", "docs/how-to/*.md", "docs/reference/*.md",
                         "docs/nacos/*.md")
-UPGRADE_PAGES = ("CHANGELOG.md", "docs/how-to/upgrade.md", "docs/how-to/upgrade-steps.md")
+UPGRADE_PAGES = ("CHANGELOG.md", "docs/how-to/upgrade.md")
 LEVELS = {
     r"levels? (?:of )?\d+": "what the newest level does; the number belongs in an upgrade page",
 }
