@@ -24,15 +24,6 @@ spec:
     - {name: http, port: 8101}
     - {name: tcp-grpc, port: 9101}
 ---
-# An earlier name for the HTTP port of the first Service.
-apiVersion: v1
-kind: Service
-metadata: {name: troupe-ready}
-spec:
-  selector: {app: troupe}
-  ports:
-    - {name: http, port: 8101}
----
 apiVersion: v1
 kind: Service
 metadata: {name: troupe-nodes}
