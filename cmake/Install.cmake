@@ -3,50 +3,41 @@ include(GNUInstallDirs)
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME development)
 include(CMakePackageConfigHelpers)
 
-# The folders of troupe::troupe. The server's folders install no internal headers.
 set(troupe_libraries raft codec persistence actors groups cluster node durable backup processors)
-set(troupe_package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/troupe)
-foreach(folder IN LISTS troupe_libraries)
-  install(TARGETS troupe_${folder} EXPORT troupeTargets)
-endforeach()
-install(TARGETS troupe_placement troupe_testing EXPORT troupeTargets)
-# For users, troupe::groups provides the node and its backups, as in earlier releases.
-if(PROJECT_IS_TOP_LEVEL)
-  target_link_libraries(troupe_groups INTERFACE $<INSTALL_INTERFACE:troupe_backup>)
-else()
-  target_link_libraries(troupe_groups INTERFACE troupe_backup)
-endif()
 set(troupe_internal_folders ${troupe_libraries})
 set(troupe_nacos_state_flag "")
 if(TROUPE_NACOS)
-  install(TARGETS troupe_nacos_state EXPORT troupeTargets)
+  list(APPEND troupe_libraries nacos_state)
   list(APPEND troupe_internal_folders nacos)
-  # For users, troupe::processors provides the Nacos processors, as in earlier releases. Inside
-  # Troupe's own build it must not. The linker takes nothing from an archive that is not used.
-  if(PROJECT_IS_TOP_LEVEL)
-    target_link_libraries(troupe_processors INTERFACE $<INSTALL_INTERFACE:troupe_nacos_state>)
-  else()
-    target_link_libraries(troupe_processors INTERFACE troupe_nacos_state)
-  endif()
   set(troupe_nacos_state_flag -ltroupe_nacos_state)
 endif()
-install(DIRECTORY troupe DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
-file(CONFIGURE OUTPUT INTERNAL.md CONTENT
-     "The headers in this folder are internal. The public API is described in ../README.md.\n")
-foreach(folder IN LISTS troupe_internal_folders ITEMS apps)
-  install(FILES ${PROJECT_BINARY_DIR}/INTERNAL.md
-          DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/troupe/${folder})
+
+# The targets that users link, besides those of the test kit and the server.
+foreach(name replication troupe)
+  add_library(troupe_${name} INTERFACE)
+  set_target_properties(troupe_${name} PROPERTIES EXPORT_NAME ${name})
+  add_library(troupe::${name} ALIAS troupe_${name})
 endforeach()
-include(MovedHeaders)
-set(troupe_header_lists "${PROJECT_SOURCE_DIR}/cmake/moved_headers.txt"
-                        "${PROJECT_SOURCE_DIR}/cmake/released_headers.txt")
-foreach(list IN LISTS troupe_header_lists)
-  troupe_install_moved_headers("${list}" ${CMAKE_INSTALL_INCLUDEDIR}/troupe)
+target_link_libraries(troupe_replication INTERFACE troupe::node)
+list(GET troupe_libraries -1 troupe_top_library)
+target_link_libraries(troupe_troupe INTERFACE troupe::${troupe_top_library})
+# For users, the test kit and the servers include troupe::troupe, as they do with pkg-config.
+foreach(target troupe_testing troupe_server_core)
+  if(TARGET ${target} AND PROJECT_IS_TOP_LEVEL)
+    target_link_libraries(${target} INTERFACE $<INSTALL_INTERFACE:troupe_troupe>)
+  elseif(TARGET ${target})
+    target_link_libraries(${target} INTERFACE troupe_troupe)
+  endif()
 endforeach()
 
-# An installed header can never be taken away, so only these internal headers are installed: the
-# released ones, and those that an installed header includes. The includes are followed at install
-# time, because editing a header does not configure the project again.
+set(troupe_package_dir ${CMAKE_INSTALL_LIBDIR}/cmake/troupe)
+foreach(name IN LISTS troupe_libraries ITEMS placement testing replication troupe)
+  install(TARGETS troupe_${name} EXPORT troupeTargets)
+endforeach()
+install(DIRECTORY troupe DESTINATION ${CMAKE_INSTALL_INCLUDEDIR})
+
+# An internal header is installed only if a public one includes it, directly or not. The includes
+# are followed at install time, because editing a header does not configure the project again.
 set(troupe_header_dir ${CMAKE_INSTALL_INCLUDEDIR}/troupe)
 if(NOT IS_ABSOLUTE "${troupe_header_dir}")
   set(troupe_header_dir "\${CMAKE_INSTALL_PREFIX}/${troupe_header_dir}")
@@ -55,11 +46,6 @@ list(JOIN troupe_internal_folders "|" troupe_internal_pattern)
 string(CONFIGURE [[
   function(troupe_install_internal_headers source destination)
     file(GLOB pending RELATIVE "${source}" "${source}/troupe/*.hpp")
-    foreach(list IN LISTS ARGN)
-      file(STRINGS "${list}" lines REGEX "^[^#]")
-      string(REPLACE " " ";" paths "${lines}")
-      list(APPEND pending ${paths})
-    endforeach()
     while(pending)
       list(POP_FRONT pending header)
       if(seen_${header} OR NOT EXISTS "${source}/${header}")
@@ -76,8 +62,7 @@ string(CONFIGURE [[
     endwhile()
     set(CMAKE_INSTALL_MANIFEST_FILES ${CMAKE_INSTALL_MANIFEST_FILES} PARENT_SCOPE)
   endfunction()
-  troupe_install_internal_headers("@PROJECT_SOURCE_DIR@" "@troupe_header_dir@"
-                                  "@troupe_header_lists@")
+  troupe_install_internal_headers("@PROJECT_SOURCE_DIR@" "@troupe_header_dir@")
 ]] troupe_header_rules @ONLY)
 install(CODE "${troupe_header_rules}")
 
@@ -85,14 +70,13 @@ install(EXPORT troupeTargets NAMESPACE troupe:: DESTINATION ${troupe_package_dir
 configure_package_config_file(cmake/troupeConfig.cmake.in
   ${PROJECT_BINARY_DIR}/troupeConfig.cmake
   INSTALL_DESTINATION ${troupe_package_dir})
-# Every release builds the programs of earlier ones, so find_package(troupe 0.1) accepts 0.2.
+# find_package(troupe 0.1) accepts every later 0.x release.
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/troupeConfigVersion.cmake
   COMPATIBILITY SameMajorVersion)
 install(FILES ${PROJECT_BINARY_DIR}/troupeConfig.cmake
   ${PROJECT_BINARY_DIR}/troupeConfigVersion.cmake
   cmake/FindCAF.cmake
   cmake/Msgpack.cmake
-  cmake/Replication.cmake
   DESTINATION ${troupe_package_dir})
 
 # Relative to the .pc file, so that `cmake --install --prefix` and a relocated tree work.
@@ -115,7 +99,7 @@ if(TROUPE_APPS)
     install(TARGETS troupe_naming troupe_nacos troupe_grpc troupe_nacos_settings
             EXPORT troupeServerTargets)
     install(FILES cmake/NacosDependencies.cmake DESTINATION ${troupe_package_dir})
-    set(troupe_nacos_packages "zlib libmariadb libnghttp2 simdjson yaml-0.1 libzip")
+    set(troupe_nacos_packages "zlib libmariadb libnghttp2 yaml-0.1 libzip")
     set(troupe_nacos_flags "-ltroupe_nacos_settings -ltroupe_grpc -ltroupe_nacos -ltroupe_naming")
   endif()
   foreach(targets troupeServerCoreTargets troupeServerTargets)

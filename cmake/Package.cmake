@@ -7,7 +7,7 @@ install(DIRECTORY deploy docs examples DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/
 # The licences of the libraries whose headers put code into both packages. These files
 # exist only on Debian and its derivatives.
 foreach(library libboost-dev libcaf-dev libcli11-dev libfmt-dev libmsgpack-cxx-dev libspdlog-dev
-                nlohmann-json3-dev)
+                libutfcpp-dev nlohmann-json3-dev)
   set(licence /usr/share/doc/${library}/copyright)
   install(FILES ${licence} DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe-dev/licenses
           RENAME ${library} OPTIONAL)
@@ -75,10 +75,10 @@ set(CPACK_DEBIAN_PROGRAMS_PACKAGE_CONTROL_EXTRA
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME troupe-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS
-    "libboost-dev, libcaf-dev, libmsgpack-cxx-dev, librocksdb-dev, libspdlog-dev, libssl-dev, libxxhash-dev, pkg-config")
+    "libboost-dev, libcaf-dev, libfmt-dev, libmsgpack-cxx-dev, librocksdb-dev, libspdlog-dev, libssl-dev, libxxhash-dev, pkg-config")
 # For troupe::server.
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_RECOMMENDS
-    "libcli11-dev, libcrypt-dev, libjemalloc-dev, libjwt-dev, libmariadb-dev, libnghttp2-dev, libsimdjson-dev, libyaml-dev, libzip-dev, nlohmann-json3-dev, prometheus-cpp-dev, zlib1g-dev")
+    "libcli11-dev, libcrypt-dev, libjemalloc-dev, libjwt-dev, libmariadb-dev, libnghttp2-dev, libyaml-dev, libzip-dev, nlohmann-json3-dev, prometheus-cpp-dev, zlib1g-dev")
 set(CPACK_COMPONENT_DEVELOPMENT_DESCRIPTION
     "Headers, static libraries, the manual and examples for writing your own
 processors, servers and clients in C++.")

@@ -11,6 +11,7 @@ WORK=$(mktemp -d "${TMPDIR:-/tmp}/troupe-install.XXXXXX")
 PREFIX=$WORK/prefix
 APPS="shop bank lock trips lobby ticket_office tenants leases sqlite"
 EXAMPLES="counter tags three_types actor_processor kv_failover own_cluster $APPS"
+PREVIOUS=$(grep -m 1 -oE '^\w+' tests/install/released/commits.txt)
 JOBS=${JOBS:-2}
 FAILED=0
 trap 'rm -rf "$WORK"' EXIT
@@ -53,6 +54,17 @@ link_server_with_pkg_config() {
     $(PKG_CONFIG_PATH=$pc pkg-config --cflags --libs "$1") && "$WORK/server_pc" --version
 }
 
+# No example links troupe::server.
+link_server_with_cmake() {
+  mkdir "$WORK/server" && cp "$ROOT/apps/trouped_main.cpp" "$WORK/server" &&
+    printf '%s\n' 'cmake_minimum_required(VERSION 3.25)' 'project(server LANGUAGES CXX)' \
+      'find_package(troupe 0.1 REQUIRED COMPONENTS server)' \
+      'add_executable(server trouped_main.cpp)' \
+      'target_link_libraries(server PRIVATE troupe::server)' >"$WORK/server/CMakeLists.txt" &&
+    cmake -S "$WORK/server" -B "$WORK/server/build" -G Ninja -DCMAKE_PREFIX_PATH="$PREFIX" &&
+    cmake --build "$WORK/server/build" && "$WORK/server/build/server" --help | grep -i nacos
+}
+
 # The compiler, with the installed package's flags.
 compile() {
   local pc
@@ -83,15 +95,12 @@ static_assert(caf::id_block::troupe_handles::end <= 47500);
 END
 }
 
-include_released_headers() {
-  sed 's|.*|#include <troupe/&>|' "$ROOT/tests/install/released/headers.txt" >"$WORK/all.cpp"
-  compile -fsyntax-only "$WORK/all.cpp"
-}
-
-# Preprocessing finds a missing include, and takes seconds where compiling would take minutes.
-no_header_is_missing() {
-  sed -n 's|^\([^#][^ ]*\).*|#include <troupe/\1>|p' "$ROOT"/cmake/{moved,released}_headers.txt |
-    compile -E -x c++ - -o /dev/null
+# Whatever a public header includes is installed too, so one new include can bring in hundreds.
+few_headers_are_installed() {
+  local count
+  count=$(find "$PREFIX/include" -type f | wc -l)
+  echo "$count files are installed in include/"
+  [ "$count" -le 200 ]
 }
 
 # Each compiles alone, and only caf.hpp reaches CAF, Boost or RocksDB.
@@ -128,16 +137,16 @@ multiplication_is_not_fused() {
     ninja -C "$WORK/shop/build" -t commands shop | grep -e '-ffp-contract=off.*main.cpp'
 }
 
-# released COMMIT EXAMPLE…: builds that release's examples unchanged, as one project.
-released() {
-  local folder=$WORK/$1
-  mkdir "$folder" && tar -xzf "$ROOT/tests/install/released/$1.tar.gz" -C "$folder" || return 1
-  {
-    printf '%s\n' 'cmake_minimum_required(VERSION 3.25)' 'project(released LANGUAGES CXX)'
-    printf 'add_subdirectory(examples/%s)\n' "${@:2}"
-  } >"$folder/CMakeLists.txt"
-  cmake -S "$folder" -B "$folder/build" -G Ninja -DCMAKE_PREFIX_PATH="$PREFIX" \
-    -DCMAKE_RUNTIME_OUTPUT_DIRECTORY="$folder/bin" && cmake --build "$folder/build" -j 1
+# Builds every C++ example of the previous release, unchanged.
+build_released() {
+  local project
+  mkdir "$WORK/released" &&
+    tar -xzf "$ROOT/tests/install/released/$PREVIOUS.tar.gz" -C "$WORK/released" || return 1
+  for project in "$WORK"/released/examples/{*,starter/*}/CMakeLists.txt; do
+    project=${project%/*}
+    cmake -S "$project" -B "$project/build" -G Ninja -DCMAKE_PREFIX_PATH="$PREFIX" &&
+      cmake --build "$project/build" -j 1 || return 1
+  done
 }
 
 released_are_built() {
@@ -152,11 +161,10 @@ server_test() {
 
 # Building the programs would compile Troupe again, so only their link commands are checked.
 embed() {
-  cmake -S "$ROOT/tests/install/embedding" -B "$WORK/embedding" -G Ninja \
-    -DEXAMPLES="$WORK/f076c61/examples" -DTROUPE_SOURCE="$ROOT" &&
+  cmake -S "$ROOT/tests/install/embedding" -B "$WORK/embedding" -G Ninja -DTROUPE_SOURCE="$ROOT" &&
     cmake --build "$WORK/embedding" --target paths &&
     ninja -C "$WORK/embedding" -t commands -s three_types | grep libtroupe_nacos_state.a &&
-    ninja -C "$WORK/embedding" -t commands -s own_cluster | grep libtroupe_grpc.a
+    ninja -C "$WORK/embedding" -t commands -s server | grep libtroupe_grpc.a
 }
 
 embed_only_processors() {
@@ -176,15 +184,13 @@ embed_from_git() {
 }
 
 check "install" cmake --install "$BUILD" --prefix "$PREFIX" || exit 1
-# In the background, because the other builds mostly use one core. kv_failover is identical in both.
-{
-  released d10cef7 counter three_types actor_processor &&
-    released f076c61 counter three_types actor_processor kv_failover own_cluster
-} >"$WORK/released.log" 2>&1 &
+# In the background, because the other builds mostly use one core.
+build_released >"$WORK/released.log" 2>&1 &
 RELEASED=$!
 for example in $EXAMPLES; do
   check "build $example with find_package" build_with_cmake "$example"
 done
+check "build a server with find_package" link_server_with_cmake
 check "build counter with pkg-config" build_with_pkg_config
 check "build a server with pkg-config" \
   link_server_with_pkg_config troupe-server "$ROOT/apps/trouped_main.cpp"
@@ -192,11 +198,10 @@ check "build a server without Nacos with pkg-config" \
   link_server_with_pkg_config troupe-server-core "$WORK/tags/main.cpp"
 check "only caf.hpp of the public headers includes CAF, Boost or RocksDB" public_headers_are_light
 check "a program's own CAF messages compile, with and without type IDs" own_caf_messages_compile
-check "every released header can be included" include_released_headers
-check "the headers of 0.5.0 are installed, with all that they include" no_header_is_missing
+check "at most 200 files are installed in include/" few_headers_are_installed
 check "the public headers do not hide a program's own" own_headers_win
 check "users' code is compiled without fused multiply-add" multiplication_is_not_fused
-check "build the examples of d10cef7 and f076c61" released_are_built
+check "build the examples of $PREVIOUS" released_are_built
 check "counter, as a shared library" run_from_shared_library
 check "counter, one node" timeout 60 "$WORK/counter/build/counter"
 check "counter, three nodes" timeout 60 "$WORK/counter/build/counter" 3
@@ -216,11 +221,9 @@ check "kv_failover" timeout 120 "$WORK/kv_failover/build/kv_failover"
 check "own_cluster, through troupectl and the console" \
   env TROUPED="$WORK/own_cluster/build/own_cluster" TROUPE_BUILD="$BUILD" PYTHONPATH=tests/process \
   timeout 300 python3 tests/install/own_cluster_test.py
-for program in {d10cef7,f076c61}/bin/{counter,three_types,actor_processor} \
-  f076c61/bin/{counter_test,kv_failover}; do
-  check "${program##*/} of ${program%%/*}" timeout 120 "$WORK/$program"
+for example in counter three_types actor_processor kv_failover; do
+  check "$example of $PREVIOUS" timeout 120 "$WORK/released/examples/$example/build/$example"
 done
-check "own_cluster of f076c61 still has Nacos" server_test f076c61/bin/own_cluster ReleasedTest
 check "an embedding project gets the same headers and libraries" embed
 check "a project with only processors compiles only the libraries it links" embed_only_processors
 if [ -e .git ] && git rev-parse HEAD >/dev/null 2>&1; then

@@ -44,7 +44,7 @@ class OwnClusterTest(ConsoleCase):
     def test_it_links_no_library_that_only_nacos_needs(self):
         linked = subprocess.check_output(["ldd", program("trouped")], text=True)
         self.assertIn("librocksdb", linked)
-        self.assertNotRegex(linked, "libmariadb|libnghttp2|libsimdjson|libyaml|libzip")
+        self.assertNotRegex(linked, "libmariadb|libnghttp2|libyaml|libzip")
 
     def test_a_command_is_traced(self):
         node, header = self.cluster.nodes[0], traceparent()

@@ -124,7 +124,7 @@ check "troupe has the programs, services, settings, log rotation and documentati
 # The library directory, relative to the root; its name depends on the distribution.
 LIBRARIES=$(cd "$ROOT" && dirname "$(find usr -name pkgconfig)")
 check "troupe-dev has headers, libraries, package files, the manual and examples" \
-  has_files usr/include/troupe/{README.md,processor.hpp,groups/node.hpp,raft/machine.hpp} \
+  has_files usr/include/troupe/{README.md,processor.hpp,node.hpp,raft/types.hpp} \
   usr/share/doc/troupe-dev/{docs/reference/cpp.md,examples/tags/tags.hpp} \
   "$LIBRARIES/libtroupe_raft.a" "$LIBRARIES/cmake/troupe/troupeConfig.cmake" \
   "$LIBRARIES/pkgconfig/troupe.pc"

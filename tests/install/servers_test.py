@@ -77,15 +77,5 @@ class TripsTest(unittest.TestCase):
         wait_until(lambda: agency.records() == {trip: ["flight", "hotel", "500 cents"]}, "a trip")
 
 
-class ReleasedTest(ServerCase):
-    def test_own_cluster_serves_its_groups_and_the_nacos_routes(self):
-        self.assertEqual(self.group("call", "counter", "5"), ["5"])
-        self.assertEqual(self.group("call", "words", "a b a"), ["2"])
-        node = self.cluster.nodes[0]
-        services = node.get_json("/nacos/v1/ns/service/list?pageNo=1&pageSize=10")
-        self.assertEqual(services["count"], 0)
-        self.assertEqual(node.terminate()[0], 0)
-
-
 if __name__ == "__main__":
     unittest.main()

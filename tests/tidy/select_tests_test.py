@@ -71,11 +71,9 @@ class SuitesTest(unittest.TestCase):
                              set(programs_with("QUICK")))
 
     def test_every_release_that_an_upgrade_test_names_is_built_at_night(self):
-        named = {commit for path in ROOT.glob("tests/*/*_test.py") for commit in re.findall(
-            r'(?:released_servers\(self, |^RELEASE.* = )"(\w+)"', path.read_text("utf-8"), re.M)}
+        named = re.findall(r'^\w+_RELEASE = "(\w+)"', text_of("tests/process/programs.py"), re.M)
         built = re.findall(r"^\w+", text_of("tests/install/released/commits.txt"), re.M)
-        self.assertIn("d95155a9", named)
-        self.assertLessEqual(named, set(built))
+        self.assertEqual(named, built)
 
 
 class ChoiceTest(unittest.TestCase):
