@@ -4,6 +4,7 @@
 #include <cmath>
 #include <cstdlib>
 #include <iostream>
+#include <memory>
 
 #include "actors/tls/context.hpp"
 #include "apps/ctl/access_files.hpp"
@@ -11,6 +12,7 @@
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/endpoints.hpp"
 #include "apps/ctl/nacos_module.hpp"
+#include "apps/ctl/release_check.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/standard_output.hpp"
 #include "codec/release.hpp"
@@ -168,8 +170,15 @@ int complain(const std::string& message, int exit_code) {
 }
 
 int run(const command& selected, session s) {
+  const auto releases = std::make_shared<release_check>();
+  s.client.check_releases(releases);
   try {
     const auto done = selected(s);
+    // A command may have taken the rejected endpoints for unreachable ones.
+    const bool is_unsure = !done && done.error().exit_code == exit_outcome_unknown;
+    if (const auto rejection = releases->rejection_of_all(); rejection && !is_unsure) {
+      return complain(rejection->message, rejection->exit_code);
+    }
     return done.has_value() ? 0 : complain(done.error().message, done.error().exit_code);
   } catch (const nlohmann::json::exception& failed) {
     return complain(std::string("unexpected response format: ") + failed.what(), exit_refused);

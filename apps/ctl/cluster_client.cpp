@@ -11,6 +11,7 @@
 #include "apps/ctl/access_files.hpp"
 #include "apps/ctl/endpoints.hpp"
 #include "apps/ctl/node_response.hpp"
+#include "apps/ctl/release_check.hpp"
 #include "codec/bounded_json.hpp"
 #include "codec/status_texts.hpp"
 #include "http/dialect/nacos_texts.hpp"
@@ -182,7 +183,6 @@ std::string message_of(const http_answer& answer, const nlohmann::json& error) {
 }
 
 http_request with_patience(http_request request, milliseconds limit) {
-  if (!request.tells_patience) return request;
   const auto wait = std::clamp(limit - on_the_way, milliseconds{1}, server_patience_max);
   request.target += request.target.find('?') == std::string::npos ? '?' : '&';
   request.target += "timeout_ms=" + std::to_string(wait.count());
@@ -229,7 +229,37 @@ raft::expected<http_answer, failure> cluster_client::ask(const std::string& endp
 raft::expected<http_answer, failure> cluster_client::ask(const std::string& endpoint,
                                                          const http_request& request,
                                                          milliseconds limit) const {
-  return attempt(endpoint, current_tls(), with_token(request), limit);
+  return exchange(endpoint, request, limit, false);
+}
+
+std::optional<failure> cluster_client::check_release(const std::string& endpoint,
+                                                     milliseconds limit) const {
+  if (!releases_ || releases_->has_accepted(endpoint)) return std::nullopt;
+  const auto answer = attempt(endpoint, current_tls(), release_check::request(),
+                              std::clamp(limit / 2, milliseconds{1}, connect_timeout));
+  return answer ? releases_->judge(endpoint, *answer) : std::nullopt;
+}
+
+raft::expected<http_answer, failure> cluster_client::exchange(const std::string& endpoint,
+                                                              const http_request& request,
+                                                              milliseconds limit,
+                                                              bool tells_timeout) const {
+  if (is_write(request)) {
+    const auto begun = clock::now();
+    if (auto rejection = check_release(endpoint, limit))
+      return raft::unexpected(*std::move(rejection));
+    limit =
+        std::max(limit - std::chrono::floor<milliseconds>(clock::now() - begun), milliseconds{1});
+  }
+  auto sent = with_token(request);
+  if (tells_timeout) sent = with_patience(std::move(sent), limit);
+  auto answer = attempt(endpoint, current_tls(), sent, limit);
+  // A read changes nothing. So it goes first, and an endpoint that is down is waited for only once.
+  if (answer && !is_write(request)) {
+    if (auto rejection = check_release(endpoint, limit))
+      return raft::unexpected(*std::move(rejection));
+  }
+  return answer;
 }
 
 void cluster_client::drop(const std::string& endpoint) {
@@ -281,8 +311,7 @@ raft::expected<http_answer, failure> cluster_client::try_each(const http_request
     }
     const auto left = std::chrono::duration_cast<milliseconds>(deadline - clock::now());
     const auto limit = std::clamp(left, milliseconds{1}, patience(request));
-    auto answer = attempt(endpoints_[current_], current_tls(),
-                          with_patience(with_token(request), limit), limit);
+    auto answer = exchange(endpoints_[current_], request, limit, request.tells_patience);
     if (answer && !is_from_node(request, *answer)) {
       answer = raft::unexpected(not_from_node(endpoints_[current_], request, *answer));
     }

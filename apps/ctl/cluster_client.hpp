@@ -4,6 +4,7 @@
 
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -50,6 +51,7 @@ struct http_answer {
 std::string header_of(const http_answer& answer, std::string_view name);
 
 class access_files;
+class release_check;
 
 class cluster_client {
  public:
@@ -93,12 +95,21 @@ class cluster_client {
     files_ = std::move(files);
     follows_token_file_ = true;
   }
+  /// An endpoint that `releases` rejects then gets no write, and its responses are not used.
+  void check_releases(std::shared_ptr<release_check> releases) { releases_ = std::move(releases); }
   /// Stops using this endpoint, unless it is the last one.
   void drop(const std::string& endpoint);
 
  private:
   raft::expected<http_answer, failure> try_each(const http_request& request,
                                                 clock::time_point deadline);
+  /// One request to one endpoint. With `tells_timeout`, see http_request::tells_patience.
+  [[nodiscard]] raft::expected<http_answer, failure> exchange(const std::string& endpoint,
+                                                              const http_request& request,
+                                                              std::chrono::milliseconds limit,
+                                                              bool tells_timeout) const;
+  [[nodiscard]] std::optional<failure> check_release(const std::string& endpoint,
+                                                     std::chrono::milliseconds limit) const;
   /// A write cannot move on once it is sent, and a paused node still accepts connections. So this
   /// makes the next ready endpoint the current one, or else the next one that responds.
   void choose_endpoint_for_write(clock::time_point deadline);
@@ -115,6 +126,7 @@ class cluster_client {
   std::string token_;
   actors::tls_ptr tls_;
   std::shared_ptr<access_files> files_;
+  std::shared_ptr<release_check> releases_;
   bool follows_token_file_ = false;
   std::size_t current_ = 0;       ///< the endpoint that answered last: asked first
   clock::time_point written_at_;  ///< when that endpoint last accepted a write

@@ -128,7 +128,7 @@ std::vector<node_identity> identify_all(const cluster_client& client,
 /// The HTTP addresses of the members of `source`, by id.
 raft::expected<listed_addresses, std::string> http_addresses(const cluster_client& client,
                                                              const node_identity& source) {
-  // Every release has this route, with or without the Nacos module.
+  // Every node has this route, with or without the Nacos module.
   const auto shown =
       fetch_json(client, source.endpoint, "/nacos/v1/core/cluster/nodes", client.read_timeout());
   if (!shown) return raft::unexpected("its HTTP address is unknown: " + shown.error());

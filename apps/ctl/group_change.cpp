@@ -135,7 +135,7 @@ outcome check_all_groups(session& s, const member_changes& changes, const std::s
       }
       failed.exit_code = exit_unreachable;
     } else if (failed.code != "refused" && failed.code != "invalid_argument") {
-      return {};  // an older node has no such check; any other error recurs with the first group
+      return {};  // any other error recurs with the first group
     }
     failed.message = "no group was changed: " + failed.message;
     return raft::unexpected<failure>(std::move(failed));

@@ -1,5 +1,5 @@
 // group_problems: reads the problems of a group from its JSON, and those of all groups from every
-// endpoint. Nodes of older releases report none. Independent of how problems are shown.
+// endpoint. Independent of how problems are shown.
 #pragma once
 
 #include <nlohmann/json.hpp>

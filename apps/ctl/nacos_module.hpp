@@ -9,8 +9,7 @@ namespace troupe::apps {
 /// Adds config, service, instance, namespace and import.
 void add_nacos_commands(CLI::App& app, command& selected);
 
-/// Fails only if a node reports that it has no Nacos module. Older nodes, which cannot report their
-/// modules, always have it.
+/// Fails only if a node reports that it has no Nacos module.
 outcome require_nacos(session& s);
 
 /// Replaces a rejection with the error of require_nacos(), if there is one. Checking only after a

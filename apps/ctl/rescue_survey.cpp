@@ -14,13 +14,11 @@ namespace {
 
 using nlohmann::json;
 
-/// Null if the endpoint has no such route or group.
 raft::expected<json, failure> ask_survivor(const session& s, const std::string& endpoint,
                                            const http_request& request) {
   const auto answer = s.client.ask(endpoint, request, s.client.timeout());
   if (!answer) return raft::unexpected(answer.error());
   if (answer->status == 200) return read_json<json>(answer->body).value;
-  if (answer->status == 404 && request.method == "GET") return json();
   auto why = failure_of(request, *answer);
   why.message = endpoint + request.target + ": " + why.message;
   return raft::unexpected(why);
@@ -56,46 +54,20 @@ groups::surveyed_replica survivor_in(std::string group, const json& shown) {
           shown.value("trouble", "")};
 }
 
-using replica_list = std::vector<groups::surveyed_replica>;
-
-/// For a server of an earlier release.
-raft::expected<replica_list, failure> ask_one_by_one(const session& s, const std::string& endpoint,
-                                                     std::set<std::string> names) {
-  names.emplace(codec::directory_group_name);
-  replica_list all;
-  for (const auto& name : names) {
-    auto shown = ask_survivor(s, endpoint, {"GET", group_target(name) + "/rescue", {}, {}});
-    if (!shown) return raft::unexpected(shown.error());
-    if (shown->is_null()) continue;
-    const auto status = ask_for_json(s, endpoint, group_target(name));
-    if (status.contains("applied")) (*shown)["applied"] = status.at("applied");
-    all.push_back(survivor_in(name, *shown));
-  }
-  return all;
-}
-
 outcome add_replicas(const session& s, const std::string& endpoint, surveyed_cluster& cluster) {
   const auto shown = ask_survivor(s, endpoint, {"GET", "/admin/v1/node", {}, {}});
   if (!shown) return raft::unexpected(shown.error());
   const raft::node_id node{shown->at("id").get<std::uint64_t>()};
   if (!cluster.endpoints.emplace(node, endpoint).second) return {};
-  raft::expected<replica_list, failure> all = replica_list{};
-  for (std::string after;;) {
+  std::vector<groups::surveyed_replica> all;
+  for (std::string after;; after = all.back().group) {
     const auto target = "/admin/v1/survivors?after=" + http::percent_encode(after);
     const auto page = ask_survivor(s, endpoint, {"GET", target, {}, {}});
     if (!page) return raft::unexpected(page.error());
-    if (page->is_null()) {
-      cluster.without_batches.insert(node);
-      all = ask_one_by_one(s, endpoint, cluster.facts.expected);
-    }
-    if (page->is_null() || page->at("groups").empty()) break;
-    for (const auto& each : page->at("groups")) {
-      (*all).push_back(survivor_in(each.at("group"), each));
-    }
-    after = all->back().group;
+    if (page->at("groups").empty()) break;
+    for (const auto& each : page->at("groups")) all.push_back(survivor_in(each.at("group"), each));
   }
-  if (!all) return raft::unexpected(all.error());
-  cluster.facts.add(node, *std::move(all));
+  cluster.facts.add(node, std::move(all));
   return {};
 }
 
@@ -104,7 +76,7 @@ raft::expected<json, failure> ask_for_remains(const session& s,
                                               const std::vector<std::string>& endpoints) {
   for (const auto& endpoint : endpoints) {
     auto remains = ask_survivor(s, endpoint, {"GET", "/admin/v1/rescue", {}, {}});
-    if (!remains || (!remains->is_null() && remains->at("placement") != "disabled")) return remains;
+    if (!remains || remains->at("placement") != "disabled") return remains;
   }
   return json();
 }
@@ -169,7 +141,7 @@ raft::expected<std::map<std::string, std::string>, failure> rescue_groups(
   for (const auto& [group, best] : due) {
     const auto name = codec::split_exact_name(group).name;
     const bool is_of_kind = cluster.facts.kinds.contains(std::string(codec::kind_named_by(name)));
-    if (is_of_kind && !cluster.without_batches.contains(best.self)) {
+    if (is_of_kind) {
       auto& its = batches[best.self];
       if (its.empty() || its.back().size() == groups::groups_per_batch) its.emplace_back();
       its.back()[group] = best.plan;
@@ -178,8 +150,7 @@ raft::expected<std::map<std::string, std::string>, failure> rescue_groups(
     const auto done =
         ask_survivor(s, cluster.endpoints.at(best.self),
                      json_post(group_target(group) + "/rescue", {{"plan", best.plan}}));
-    if (!done && !is_of_kind) return raft::unexpected(done.error());
-    if (!done) refused[group] = done.error().message;
+    if (!done) return raft::unexpected(done.error());
   }
   for (const auto& [node, its] : batches) {
     for (const auto& plans : its) {

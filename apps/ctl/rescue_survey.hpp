@@ -15,7 +15,6 @@ struct surveyed_cluster {
   groups::rescue_facts facts;
   bool is_paused = false;                            ///< placement
   std::map<raft::node_id, std::string> endpoints{};  ///< of the surveyed nodes
-  groups::node_set without_batches{};                ///< those of an earlier release
 };
 
 /// Asks every endpoint that is running. With `adopts`, unknown groups are expected too.

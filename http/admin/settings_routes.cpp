@@ -58,7 +58,7 @@ void add_settings_routes(router& routes, const view_ptr& view, const access_serv
                {{"values", options.shared.values}, {"fingerprints", options.shared.fingerprints}});
   routes.add("GET", "/nacos/v1/console/server/state",
              [view, access, options](const exchange_ptr& call, const std::string&) {
-               view->status([call, access, options](const node_status& node) {
+               view->brief_status([call, access, options](const node_status& node) {
                  call->respond(json_answer(state_of(node, access, options)));
                });
              });

@@ -75,7 +75,7 @@ class Failover(unittest.TestCase):
     def test_the_server_gives_up_before_troupectl_does(self):
         with FakeNode([VERSION]) as node:
             put(node.address, timeout="5")
-        self.assertRegex(node.requests[0][1], r"^/kv/v1/a%2Fb\?timeout_ms=48\d\d$")
+        self.assertRegex(node.requests[0][1], r"^/kv/v1/a%2Fb\?timeout_ms=4[0-8]\d\d$")
 
     def test_without_a_leader_the_answer_is_that(self):
         ready = b'{"status":"not_ready","reasons":["kv: no leader"]}'

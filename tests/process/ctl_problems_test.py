@@ -1,4 +1,4 @@
-"""Group problems in troupectl status and group show, also beside an older node."""
+"""Group problems in troupectl status and group show."""
 
 import json
 import unittest

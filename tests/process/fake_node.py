@@ -5,7 +5,8 @@ import threading
 
 
 class FakeNode:
-    """`answers`: list of (status, body) or None (closes without a word); the last one repeats."""
+    """`answers`: list of (status, body) or None (closes without a word); the last one repeats.
+    troupectl's request for the release is not part of the script, and is not recorded."""
 
     def __init__(self, answers):
         self.answers = list(answers)
@@ -32,6 +33,9 @@ class FakeNode:
 
         class Handler(http.server.BaseHTTPRequestHandler):
             def answer(self):
+                if self.path == "/nacos/v1/console/server/state":
+                    self.reply(200, b'{"troupe_version":"0.6.0"}')
+                    return
                 body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
                 node.requests.append((self.command, self.path, body, self.headers))
                 chosen = node.next_answer()

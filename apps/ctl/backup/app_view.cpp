@@ -16,10 +16,10 @@ raft::expected<apps_by_name, failure> ask_for_apps(session& s) {
   apps_by_name apps;
   failure last;
   bool has_response = false;
-  // All endpoints, because one may be behind, or run a release without this route.
+  // All endpoints, because one may be behind.
   for (const auto& endpoint : s.client.endpoints()) {
     const auto answer = s.client.ask(endpoint, request);
-    if (!answer || (answer->status != 200 && answer->status != 404)) {
+    if (!answer || answer->status != 200) {
       // What a node says tells more than that another is down.
       if (answer || last.message.empty()) {
         last = answer ? failure_of(request, *answer) : answer.error();

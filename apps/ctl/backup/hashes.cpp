@@ -68,7 +68,7 @@ struct compared_group {
 struct hash_batch {
   std::set<std::string> names{};
   nlohmann::json found{};
-  bool is_unsupported = false;
+  bool has_failed = false;
 };
 
 std::chrono::milliseconds time_to_hash(const session& s, std::uint64_t backup_bytes) {
@@ -153,11 +153,11 @@ class hash_comparison {
     return group;
   }
 
-  /// Asks for the following groups of kinds with it. None from a server below feature level 7.
+  /// Asks for the following groups of kinds with it. None if that fails.
   std::optional<raft::expected<nlohmann::json, failure>> from_batch(const compared_group& group,
                                                                     const std::string& endpoint) {
     auto& batch = batches_[endpoint];
-    if (!batch.is_unsupported && !batch.names.contains(group.name)) {
+    if (!batch.has_failed && !batch.names.contains(group.name)) {
       batch = {};
       std::uint64_t records = 0;
       for (const auto& next : std::span(groups_).subspan(&group - groups_.data())) {
@@ -171,9 +171,9 @@ class hash_comparison {
           endpoint, {"POST", "/admin/v1/contents", body, {{"Content-Type", "application/json"}}},
           time_to_hash(session_, restore_.backup_bytes));
       if (answer) batch.found = read_json<nlohmann::json>(answer->body).value;
-      batch.is_unsupported = !batch.found.contains("groups");  // the request for one names an error
+      batch.has_failed = !batch.found.contains("groups");  // the request for one names an error
     }
-    if (batch.is_unsupported) return std::nullopt;
+    if (batch.has_failed) return std::nullopt;
     auto found = batch.found.at("groups").value(group.name, nlohmann::json());
     if (found.contains("hash")) return found;
     if (!found.is_null()) return std::nullopt;
@@ -200,7 +200,6 @@ class hash_comparison {
   }
 
   /// Finds out which groups it restored, under which names, and at which index it verified them.
-  /// Older releases do not report this.
   void ask_restoring_node() {
     if (knows_indexes_) return;
     const auto last = ask_for_json(session_, restore_.endpoint, "/admin/v1/restore");

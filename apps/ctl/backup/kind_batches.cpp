@@ -58,7 +58,7 @@ raft::expected<exported_batch, failure> kind_batches::pin(std::span<const std::s
       "POST", "/admin/v1/views", body.dump(), {{"Content-Type", "application/json"}}};
   const auto& client = session_.client;
   const auto end = cluster_client::clock::now() + client.timeout();
-  for (std::size_t tries = 1; has_batches_; ++tries) {
+  for (std::size_t tries = 1;; ++tries) {
     // The node may wait for the directory, for the groups, and for the directory again.
     const auto answer = client.ask(endpoints_.front(), request, 3 * patience + client.timeout());
     if (answer && answer->status == 200) {
@@ -76,9 +76,6 @@ raft::expected<exported_batch, failure> kind_batches::pin(std::span<const std::s
       std::ranges::rotate(endpoints_, endpoints_.begin() + 1);
       continue;
     }
-    // An earlier release has no such route, and may reject the body first.
-    has_batches_ = !answer || (answer->status != 400 && answer->status != 404);
-    if (!has_batches_) break;
     auto why = answer ? failure_of(request, *answer) : answer.error();
     if (why.exit_code == exit_outcome_unknown) why.exit_code = exit_unreachable;
     const bool is_late = tries >= endpoints_.size() && cluster_client::clock::now() > end;
@@ -86,24 +83,6 @@ raft::expected<exported_batch, failure> kind_batches::pin(std::span<const std::s
     std::ranges::rotate(endpoints_, endpoints_.begin() + 1);
     std::this_thread::sleep_for(std::chrono::milliseconds{100});
   }
-  return pin_one(names.front());
-}
-
-raft::expected<exported_batch, failure> kind_batches::pin_one(const std::string& group) {
-  const auto pinned = send_for_json(session_, {"POST", group_target(group) + "/views", {}, {}});
-  exported_batch only{{exported_group{}}};
-  if (pinned) {
-    only.view = std::make_unique<app_view>(session_, codec::backup_app{group}, *pinned);
-  } else if (pinned.error().code == "unknown_group") {
-    only.groups = {{groups::job_outcome::removed}};
-  } else {
-    // Such a server does not tell one group's trouble from that of all.
-    auto why = pinned.error();
-    if (why.exit_code == exit_outcome_unknown) why.exit_code = exit_unreachable;
-    why.message = "group " + group + " was not saved: " + why.message;
-    return raft::unexpected(std::move(why));
-  }
-  return only;
 }
 
 }  // namespace troupe::apps

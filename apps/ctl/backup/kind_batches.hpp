@@ -38,18 +38,14 @@ class kind_batches {
   kind_batches(session& s, std::vector<std::string> endpoints, bool expects_majority)
       : session_(s), endpoints_(std::move(endpoints)), expects_majority_(expects_majority) {}
 
-  /// Pins the first of the groups: as many as the servers take at once.
+  /// Pins the first of the groups: as many as a node takes at once.
   raft::expected<exported_batch, failure> pin(std::span<const std::string> names,
                                               std::chrono::milliseconds patience);
 
  private:
-  /// For servers below feature level 7.
-  raft::expected<exported_batch, failure> pin_one(const std::string& group);
-
   session& session_;
   std::vector<std::string> endpoints_;  ///< the first is asked first
   bool expects_majority_;               ///< of the directory
-  bool has_batches_ = true;
 };
 
 }  // namespace troupe::apps

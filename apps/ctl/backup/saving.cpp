@@ -9,7 +9,6 @@
 #include "apps/ctl/backup/hashes.hpp"
 #include "apps/ctl/backup/kind_batches.hpp"
 #include "backup/rules/backup_contents.hpp"
-#include "codec/feature.hpp"
 #include "codec/group_level.hpp"
 #include "codec/group_name.hpp"
 #include "http/wire/text_forms.hpp"
@@ -86,7 +85,7 @@ class backup_run {
                         "the feature level rose during the backup; run the command again");
   }
 
-  /// For their metric. The backup is valid even if a node is down, or too old to have the route.
+  /// For their metric. The backup is valid even if a node is down.
   void notify_nodes() const {
     if (!wanted_.plan.is_of_all_groups) return;
     for (const auto& endpoint : session_.client.endpoints()) {
@@ -143,36 +142,6 @@ class backup_run {
                bytes_text(file_.bytes()) + ", " + saved_.back().group.name);
   }
 
-  /// The leader's view, or else that of the replica with the highest commit index.
-  raft::expected<json, failure> newest_view(const std::string& group) {
-    json newest;
-    for (const auto& endpoint : session_.client.endpoints()) {
-      auto view = ask_for_json(session_, endpoint, group_target(group));
-      if (!view.contains("commit")) continue;
-      if (view.at("role") == "leader") return view;
-      if (newest.is_null() || view.at("commit") > newest.at("commit")) newest = std::move(view);
-    }
-    if (!newest.is_null()) return newest;
-    return send_for_json(session_, {"GET", group_target(group), {}, {}});
-  }
-
-  /// For servers that cannot pin a group: the leader's commit index, after waiting for an election.
-  raft::expected<std::uint64_t, failure> committed_in(const std::string& group) {
-    const auto patience = groups::patience_for_batch(session_.client.timeout(), of_others_);
-    const auto end = cluster_client::clock::now() + patience;
-    for (;; std::this_thread::sleep_for(look_pause)) {
-      const auto view = newest_view(group);
-      if (!view) return raft::unexpected(view.error());
-      const bool leads = view->at("role") == "leader";
-      if (!leads && cluster_client::clock::now() < end) continue;
-      if (!leads) {
-        of_others_.add(group, job_outcome::warned,
-                       "no endpoint is its leader; recent writes may be missing");
-      }
-      return view->at("commit").get<std::uint64_t>();
-    }
-  }
-
   /// An endpoint with every entry that was committed when the backup started; preferably a
   /// follower.
   raft::expected<std::string, failure> source_of(const std::string& group,
@@ -209,12 +178,6 @@ class backup_run {
   outcome save(const std::string& group, bool& has_source) {
     const auto& planned = wanted_.plan.groups.at(group);
     if (!planned.endpoint.empty()) return transfer(group, planned.endpoint, planned.name_there);
-    if (!codec::supports(codec::group_level{wanted_.plan.head.level},
-                         codec::feature::group_batches)) {
-      const auto committed = committed_in(group);
-      return committed ? save_from(group, *committed, has_source)
-                       : raft::unexpected(committed.error());
-    }
     // A node that shows itself as the leader may have been deposed, so only a linearizable read
     // tells what is committed. Pinning the group makes one.
     auto batch = batches_.pin(std::span(&group, 1),

@@ -45,7 +45,6 @@ outcome list_actors(session& s, const actor_arguments& given) {
   return {};
 }
 
-/// Older nodes report none of it.
 void print_backlog(const json& actor) {
   if (const auto pause = actor.value("pause", json()); !pause.is_null()) {
     std::cout << "paused: " << printable(cell(pause.at("reason"))) << ", since "

@@ -42,7 +42,7 @@ std::string state_of_app(const json& app) {
   return active == 0 ? "no worker" : "running; workers: " + std::to_string(active);
 }
 
-/// What needs an operator's attention, to follow the state. Older nodes report none of it.
+/// What needs an operator's attention, to follow the state.
 std::string warnings_of_app(const json& app) {
   std::string text;
   const auto add = [&text](const char* what, std::uint64_t count) {
@@ -174,20 +174,14 @@ std::string consequences_of_activation(const json& preview) {
     if (!preview.at(member).empty()) text += heading + ":\n";
     for (const auto& one : preview.at(member)) text += "  " + printable(cell(one)) + '\n';
   };
-  const bool may_lose_data = preview.at("may_lose_data") == true;
   if (preview.at("later_runs") != 0) {
-    text += std::string("Unfinished runs of later versions, which will ") +
-            (may_lose_data ? "run on older code: " : "wait: ") + cell(preview.at("later_runs")) +
-            '\n';
+    text +=
+        "Unfinished runs of later versions, which will wait: " + cell(preview.at("later_runs")) +
+        '\n';
   }
   add_list("lacks",
            "Work will wait if it needs what version " + cell(preview.at("version")) + " lacks");
   add_list("shortens", "These lifetimes will be shorter, which may delete data");
-  if (may_lose_data) {
-    text +=
-        "Below feature level 5, going back can lose or misplace later fields. To prevent that, "
-        "first run: troupectl finish-upgrade\n";
-  }
   return text;
 }
 
@@ -201,7 +195,7 @@ outcome activate_version(session& s, const app_arguments& given) {
                   consequences_of_activation(*preview) + "version " + version + " of " + given.app +
                       " can be activated; workers: " + cell(preview->at("workers")));
   }
-  // A node of an earlier release has no preview, and the activation reports any other error.
+  // If the preview fails, the activation reports why.
   if (preview) std::cerr << consequences_of_activation(*preview);
   const auto done = send_for_json(s, {"POST", target, {}, {}, true});
   if (!done) return raft::unexpected<failure>(done.error());

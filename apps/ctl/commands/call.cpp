@@ -41,10 +41,6 @@ outcome print_answer_to(session& s, http_request request, bool has_waited = fals
   const auto answer = s.client.send(request);
   if (!answer) return raft::unexpected<failure>(answer.error());
   const auto index = header_of(*answer, "Troupe-Index");
-  if (has_waited && index.empty()) {
-    return raft::unexpected<failure>(
-        {exit_refused, "the node runs a release whose queries cannot wait; upgrade it"});
-  }
   if (s.output == output_format::json) {
     nlohmann::json output{{"answer", answer->body}};
     if (!index.empty()) output["index"] = index;

@@ -77,7 +77,7 @@ outcome config_put(session& s, const config_arguments& arguments) {
   auto request = form("POST", configs_path, all);
   if (!arguments.if_match.empty()) {
     request.headers.emplace_back(http::if_match_header, arguments.if_match);
-    // During an upgrade, a node of the previous release reads only this one.
+    // During an upgrade, a node of 0.6.0 reads only this one.
     request.headers.emplace_back("casMd5", arguments.if_match);
   }
   const auto done = send_to_nacos(s, request);

@@ -69,7 +69,7 @@ outcome reset_group_time(session& s, const control_arguments& a) {
 
 outcome skip_entry(session& s, const control_arguments& a) {
   nlohmann::json body{{"index", a.index}, {"term", a.term}};
-  if (a.is_forced) body["force"] = true;  // an earlier release rejects the field
+  if (a.is_forced) body["force"] = true;
   return post_control(s, a.group, "skip", body,
                       "continues past entry " + std::to_string(a.index) +
                           "\nit is skipped unless a replica had applied it; in that case the "

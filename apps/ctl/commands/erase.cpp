@@ -4,8 +4,6 @@
 #include "apps/ctl/backup/replica_barrier.hpp"
 #include "apps/ctl/backup_report.hpp"
 #include "apps/ctl/discovery.hpp"
-#include "codec/feature.hpp"
-#include "codec/group_level.hpp"
 #include "server/options_values.hpp"
 
 namespace troupe::apps {
@@ -79,12 +77,7 @@ class cluster_erasure {
       if (!node.endpoint.empty()) continue;
       return failure_on(node, {exit_unreachable, node.problem + "; every node must respond"});
     }
-    for (const auto& group : listing->at("groups")) {
-      const codec::group_level level{group.value("level", 0U)};
-      if (codec::supports(level, codec::feature::erasure)) return {};
-    }
-    return raft::unexpected<failure>(
-        {exit_refused, "it needs feature level 5; see troupectl finish-upgrade"});
+    return {};
   }
 
   /// The events for watches have the values of deleted keys.

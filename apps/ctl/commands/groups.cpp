@@ -138,11 +138,9 @@ outcome group_show(session& s, const group_arguments& arguments) {
 
 /// Creates or removes a group of a kind.
 outcome change_kind(session& s, const char* method, const std::string& group, const char* done) {
-  auto answer = send_for_json(s, {method, group_target(group), {}, {}, true});
-  if (answer) return report(s, *answer, "group " + group + " is " + done);
-  auto why = answer.error();
-  if (why.code == "method_not_allowed") why.message = "the node runs a release without kinds";
-  return raft::unexpected(std::move(why));
+  const auto answer = send_for_json(s, {method, group_target(group), {}, {}, true});
+  if (!answer) return raft::unexpected<failure>(answer.error());
+  return report(s, *answer, "group " + group + " is " + done);
 }
 
 outcome group_create(session& s, const group_arguments& arguments) {
@@ -169,9 +167,6 @@ outcome group_remove(session& s, const group_arguments& arguments) {
       return report(s, {{"removed", true}}, "group " + arguments.group + " is removed");
     }
     last = answer ? failure_of(request, *answer) : answer.error();
-    if (answer && answer->status == 405) {
-      last = {exit_refused, endpoint + " runs a release that cannot remove groups"};
-    }
     if (last.exit_code != exit_unreachable) break;
   }
   return raft::unexpected(last);

@@ -78,10 +78,6 @@ outcome put_key(session& s, const write_arguments& arguments) {
   if (!answer) return raft::unexpected<failure>(answer.error());
   const auto text = "version " + cell(answer->at("version"));
   if (!expires) return report(s, *answer, text);
-  if (!answer->contains("expires_ms")) {
-    return raft::unexpected<failure>(
-        {exit_refused, "the key was written without a TTL, because the node's release has none"});
-  }
   return report(s, *answer, text + ", expires " + utc_cell(answer->at("expires_ms")));
 }
 

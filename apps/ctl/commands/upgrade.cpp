@@ -30,13 +30,7 @@ outcome await_level(session& s, std::uint32_t level) {
 
 outcome finish_upgrade(session& s) {
   const auto raised = send_for_json(s, {"POST", "/admin/v1/level", {}, {}});
-  if (!raised) {
-    auto failed = raised.error();
-    if (failed.code == "not_found") {
-      failed.message = "an older release runs at the endpoint; upgrade every node first";
-    }
-    return raft::unexpected(std::move(failed));
-  }
+  if (!raised) return raft::unexpected(raised.error());
   const auto level = raised->at("level").get<std::uint32_t>();
   if (auto reached = await_level(s, level); !reached) return reached;
   if (level < static_cast<std::uint32_t>(codec::newest_group_level)) {

@@ -36,7 +36,7 @@ std::string page_limit_query(std::uint64_t left, std::uint64_t page_max) {
 
 /// Calls `each` with a run's key, and its phase, version and error. It must count down the limit.
 outcome visit_runs(session& s, run_arguments& wanted, bool needs_times, const actor_visitor& each) {
-  if (!needs_times) {  // nodes of all releases can list these
+  if (!needs_times) {  // the runs' states have all the rest
     wanted.wants_states = true;
     if (!wanted.filter.empty()) wanted.conditions = {"phase=" + wanted.filter.at("phase")};
     return visit_actors(s, wanted, each);

@@ -22,8 +22,8 @@ constexpr int looks_max = 10;
 constexpr int placement_looks_max = 3;  ///< each can take seconds
 constexpr std::chrono::milliseconds look_interval{130};
 
-/// Records a failed request, so that it is not taken for a healthy result. 404 is no failure: older
-/// nodes do not have all routes.
+/// Records a failed request, so that it is not taken for a healthy result. 404 is no failure: an
+/// app may have just been removed.
 std::string body_at(const session& s, const std::string& endpoint, const std::string& target,
                     health::survey& seen) {
   const http_request request{"GET", target, {}, {}};
@@ -43,7 +43,7 @@ json json_at(const session& s, const std::string& endpoint, const char* target,
   return body.is_object() ? body : json::object();
 }
 
-/// A field that is null, or that an older release does not have, is 0.
+/// A field that is null or absent is 0.
 std::uint64_t number_in(const json& object, const char* name) {
   const auto found = object.find(name);
   return found != object.end() && found->is_number() ? found->get<std::uint64_t>() : 0;
@@ -144,10 +144,7 @@ void read_rejections(const std::function<json()>& look, health::node_report& int
   for (;; std::this_thread::sleep_for(pause)) {
     const auto waited = cluster_client::clock::now() - begin;
     const auto shown = look();
-    if (!shown.contains("rejections")) {
-      shown.value("conflicts", json::array()).get_to(into.conflicts);
-      return;
-    }
+    if (!shown.contains("rejections")) return;  // the request has failed
     into.rejections.clear();
     bool is_one_open = false;
     for (const auto& r : shown.at("rejections")) {
@@ -166,17 +163,9 @@ void read_rejections(const std::function<json()>& look, health::node_report& int
 void read_settings(const session& s, const std::string& endpoint, health::node_report& into,
                    health::survey& seen) {
   const auto shared = json_at(s, endpoint, "/admin/v1/settings", seen);
-  if (shared.contains("values")) {
-    shared.at("values").get_to(into.settings);
-    shared.at("fingerprints").get_to(into.fingerprints);
-    return;
-  }
-  // An older node reports two of them for Nacos clients.
-  const auto state = json_at(s, endpoint, "/nacos/v1/console/server/state", seen);
-  for (const auto& [field, name] : {std::pair{"auth_enabled", "auth"},
-                                    std::pair{"config_retention_days", "config-history-days"}}) {
-    if (state.contains(field)) into.settings[name] = cell(state.at(field));
-  }
+  if (!shared.contains("values")) return;
+  shared.at("values").get_to(into.settings);
+  shared.at("fingerprints").get_to(into.fingerprints);
 }
 
 void add_replica(const json& group, health::node_report& node,

@@ -1,6 +1,5 @@
-// examination: fills the reports of cluster/health/ from the routes that every release has. It is
-// for what no node can survey: older releases, and nodes that reject or cannot reach each other.
-// Independent of the rules.
+// examination: fills the reports of cluster/health/ from each node's own routes. It is for what no
+// node can survey: nodes that reject or cannot reach each other. Independent of the rules.
 #pragma once
 
 #include <nlohmann/json.hpp>

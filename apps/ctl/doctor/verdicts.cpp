@@ -125,8 +125,7 @@ raft::expected<json, failure> stop_verdict(session s, std::uint64_t id,
     // Each later step would wait for it again.
     if (!answer) s.client.drop(endpoint);
     auto body = answer ? read_json<json>(answer->body).value : json();
-    // An older release counts a replica on every node that is connected, even if none runs there.
-    if (!body.contains("cluster_size")) continue;
+    if (!body.contains("can_stop")) continue;
     judged = std::move(body);
     // Otherwise this node may be the one that is cut off.
     if (judged.at("can_stop") == true || has_one(judged.at("obstacles"), is_final)) break;

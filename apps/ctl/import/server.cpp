@@ -160,9 +160,6 @@ void server::write(const char* method, const std::string& path, const parameters
   auto request = form(method, path, all);
   request.headers.insert(request.headers.end(), headers.begin(), headers.end());
   const auto answer = exchange(request);
-  if (answer.status == 404 && path.starts_with("/admin/")) {
-    throw stopped(exit_refused, "the node at --endpoints does not serve " + path + ": upgrade it");
-  }
   if (answer.status != 200 || !reports_success(read_json<json>(answer.body).value)) {
     refuse(request, answer);
   }
