@@ -12,7 +12,7 @@ import { h } from "./page.js";
  */
 /**
  * @typedef {{id: number, uptime_ms: number, total: Totals, apps: Record<string, Totals>, events:
- * NodeEvent[], writes?: number[], replica?: any}} NodeActivity
+ * NodeEvent[], writes: number[], replica?: any}} NodeActivity
  */
 /**
  * @typedef {{time_ms: number, bounds_ms: number[], nodes: NodeActivity[], missing: number[]}}
@@ -120,18 +120,17 @@ function addWritePoints(now, before) {
     const earlier = before.nodes.find((node) => node.id === id);
     const base = earlier?.writes;
     if (!base || uptime <= earlier.uptime_ms) continue;
-    writes?.forEach((count, at) => {
+    writes.forEach((count, at) => {
       rates[at] += (1000 * Math.max(0, count - base[at])) / (uptime - earlier.uptime_ms);
     });
   }
   const [writes, latency] = writeGraphsOfCluster;
-  // An older release does not report its writes.
-  writes.add(now.nodes.some((node) => node.writes) ? sum(rates) : null);
+  writes.add(sum(rates));
   latency.add(percentile99(rates, now.bounds_ms));
 }
 
 /**
- * Adds a point to each graph. Null if the node does not report its activity, as an older release.
+ * Adds a point to each graph. Null if the node does not report its activity.
  * @returns {Promise<Activity | null>}
  */
 export async function loadActivity() {

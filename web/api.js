@@ -632,16 +632,8 @@ export const actors = {
    * @param {Parameters} [conditions] on indexed fields, and `states`
    * @returns {Promise<{keys: string[], states?: any[], next: string | null}>}
    */
-  async list(app, type, prefix, from, limit, conditions) {
-    // Behind a load balancer, an older node may respond. Those ignore `prefix`.
-    const parameters = { prefix, from: from || prefix, limit, ...conditions };
-    const { keys, states, next } = await exactJson("GET", actorsPath(app, type), parameters);
-    return {
-      keys: keys.filter((/** @type {string} */ key) => key.startsWith(prefix)),
-      states,
-      next: next?.startsWith(prefix) ? next : null,
-    };
-  },
+  list: (app, type, prefix, from, limit, conditions) =>
+    exactJson("GET", actorsPath(app, type), { prefix, from: from || prefix, limit, ...conditions }),
   /**
    * @param {Actor} actor
    * @param {"pause" | "resume" | "purge" | "delete"} how

@@ -1,5 +1,5 @@
 // The server modules of the node that served the console. Independent of pages.
-import { cluster, Rejection } from "./api.js";
+import { cluster } from "./api.js";
 
 export const modules = {
   hasNacos: false,
@@ -13,10 +13,8 @@ export async function loadModules() {
     const data = await cluster.modules();
     modules.hasNacos = data.modules.includes("nacos");
     modules.pages = data.pages;
-  } catch (failure) {
-    if (!(failure instanceof Rejection) || failure.status !== 404) return false;
-    // Behind a load balancer, an older node may respond. Those always have Nacos.
-    modules.hasNacos = true;
+  } catch {
+    return false;
   }
   return true;
 }

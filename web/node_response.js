@@ -72,7 +72,7 @@ async function isNodeResult(isRead, path, response) {
 
 /**
  * True if the response has a node's Server header. Many proxies replace that header, so it is also
- * true if the response has the form that nodes of any release use on this route.
+ * true if the response has the form that nodes use on this route.
  * @param {string} method
  * @param {string} path without the context path
  * @param {Response} response

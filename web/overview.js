@@ -1,5 +1,5 @@
 // The cluster's groups as GET /admin/v1/overview sums them up. Independent of pages.
-import { cluster, Rejection } from "./api.js";
+import { cluster } from "./api.js";
 
 /**
  * @typedef {{groups: number, missing_replica: number, leaderless: number, moving: number, bytes:
@@ -34,18 +34,12 @@ import { cluster, Rejection } from "./api.js";
 export const knownKinds = new Set();
 
 /**
- * Null from an older release. Each call surveys all nodes, so a page makes one per refresh.
+ * Each call surveys all nodes, so a page makes one per refresh.
  * @param {Selection} selection
- * @returns {Promise<Overview | null>}
+ * @returns {Promise<Overview>}
  */
 export async function loadOverview(selection) {
-  try {
-    const overview = await cluster.overview(selection);
-    for (const { name } of overview.kinds) knownKinds.add(name);
-    return overview;
-  } catch (failure) {
-    const isMissing = failure instanceof Rejection && failure.status === 404;
-    if (isMissing && failure.code !== "unknown_group") return null;
-    throw failure;
-  }
+  const overview = await cluster.overview(selection);
+  for (const { name } of overview.kinds) knownKinds.add(name);
+  return overview;
 }

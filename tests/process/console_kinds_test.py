@@ -15,12 +15,6 @@ from waiting import wait_until
 GROUPS = "/admin/v1/groups/"
 OVERVIEW = "/admin/v1/overview"
 FIXED_GROUPS = 2  # of examples/tenants
-OLDER_RELEASE = """
-const fetchFromNode = window.fetch;
-window.fetch = async (target, ...more) => /admin.v1.overview/.test(target)
-  ? new Response("", { status: 404, headers: { Server: "troupe" } })
-  : fetchFromNode(target, ...more);
-"""
 # By route, the largest response since the page was loaded, and how often the route was requested.
 RESPONSES = """
 const routes = {};
@@ -109,14 +103,6 @@ class KindPageTest(KindCase):
         self.go("kind/<img src=x>")
         browser.wait_text("main .notice", "<img src=x>")
         self.assertIsNone(browser.run("return document.querySelector('main img')"))
-
-        browser.run(OLDER_RELEASE)
-        for page in ("kind/tenant", "map"):
-            self.go(page)
-            browser.wait_text("main", label("groups.olderRelease", "chinese"))
-        for page, shown in (("groups", "nacos_config"), ("nodes", self.node.peer_address)):
-            self.go(page)
-            browser.wait_text("main table", shown)
 
     def test_a_group_is_created_and_only_that_group_is_removed(self) -> None:
         browser = self.browser

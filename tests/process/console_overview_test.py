@@ -27,7 +27,7 @@ let turn = 0;
 const fetchFromNode = window.fetch;
 window.fetch = async (target, ...more) => {
   if (!/admin.v1.activity$/.test(target)) return fetchFromNode(target, ...more);
-  if (window.isOlderRelease) {
+  if (window.hasNoActivity) {
     return new Response("", { status: 404, headers: { Server: "troupe" } });
   }
   ++turn;
@@ -35,12 +35,6 @@ window.fetch = async (target, ...more) => {
     node(1, 2000 * turn, totals([100 * turn, 100 * turn, 0], 6 * turn, 5)),
     node(2, 100, totals([9000 * turn, 0, 0], 0, 2))] });
 };
-"""
-REJECT_STATES = """
-const fetchWithStates = window.fetch;
-window.fetch = async (target, ...more) =>
-  /states=true/.test(target) ? new Response("", { status: 422, headers: { Server: "troupe" } })
-                             : fetchWithStates(target, ...more);
 """
 
 
@@ -118,18 +112,15 @@ class ConsoleOverviewTest(ActorsCase):
         self.assertIsNone(browser.run("return document.querySelector('main img')"))
         browser.resize(*PHONE)
         self.assertLessEqual(self.overflow_px(), 0)
-        browser.run("window.isOlderRelease = true")
+        browser.run("window.hasNoActivity = true")
         browser.wait_text("main", label("start.noActivity"))
         self.assertEqual(self.figures(), ["–"] * 6)
 
-    def test_an_app_with_an_older_leader_lists_keys_and_names_the_missing_node(self):
-        self.call("older", "record")
-        self.go("app/sample?key=older")
-        self.browser.wait_text(".actors table", "box/older")
-        self.assertNotEqual(self.browser.text(".actors th"), label("actor"))
-        self.browser.run(REPLACE_ACTIVITY + REJECT_STATES, "")
-        wait_until(lambda: self.browser.text(".actors th") == label("actor"), "only the keys")
-        self.assertEqual(self.browser.text(".actors td a"), "box/older")
+    def test_the_page_of_an_app_names_the_missing_node(self):
+        self.call("listed", "record")
+        self.go("app/sample?key=listed")
+        self.browser.wait_text(".actors table", "box/listed")
+        self.browser.run(REPLACE_ACTIVITY, "")
         self.browser.wait_text("main", label("start.missing", nodes="node 3"))
 
     def points(self):

@@ -126,13 +126,7 @@ export function actorList(app, { query }, filters) {
         ...where,
         states: states || undefined,
       });
-    if (!isSearch) {
-      // A shard whose leader is an older release cannot list the fields.
-      return read(hasFields()).catch((failure) => {
-        if (failure instanceof Rejection && failure.status === 422) return read(false);
-        throw failure;
-      });
-    }
+    if (!isSearch) return read(hasFields());
     const request = JSON.stringify([type, typedKey(), query.get("from"), where]);
     if (lastSearch?.request !== request || performance.now() > lastSearch.until) {
       lastSearch = { request, until: performance.now() + SEARCH_REUSED_MS, page: read(true) };

@@ -136,7 +136,7 @@ async function findReplica(name) {
 }
 
 /**
- * The nodes that hold a group which none of them reports. Null if this node cannot list them.
+ * The nodes that hold a group which none of them reports. Null if there is no such group.
  * @param {string} name
  */
 async function findElsewhere(name) {
@@ -144,7 +144,7 @@ async function findElsewhere(name) {
     loadOverview({ of: name.split(":")[0], contains: name, limit: 1 }),
     cluster.nodes(),
   ]);
-  const [group] = overview?.groups ?? [];
+  const [group] = overview.groups;
   if (group?.name !== name) return null;
   return { holders: nodes.filter(({ id }) => group.voters.includes(id)), leader: group.leader };
 }

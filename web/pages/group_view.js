@@ -10,7 +10,7 @@ import { nodeState } from "./findings.js";
  * @typedef {object} GroupView
  * @property {any} group as the leader reports it, or else as this or any other node does
  * @property {number} source the node that reports it
- * @property {Record<number, any>} replicas by node. An older release reports none to other nodes.
+ * @property {Record<number, any>} replicas by node
  * @property {number[]} missing the nodes that did not respond
  */
 
@@ -51,7 +51,7 @@ export function viewOf(self, local, activity) {
  * @param {number} id of a member
  */
 export function isUnresponsive({ group, source, replicas, missing }, id) {
-  // A node that others can reach is also missing if it runs an older release, or one link is down.
+  // A node that others can reach is also missing if one link is down.
   if (missing.includes(id) && nodeState(id)?.state !== "up") return true;
   const member = group.members.find((/** @type {any} */ each) => each.id === id);
   return member?.active === false && replicas[id]?.leader?.id !== source;
@@ -59,7 +59,7 @@ export function isUnresponsive({ group, source, replicas, missing }, id) {
 
 /**
  * A transfer needs a leader to start it, and a voter that keeps up with the log. The progress is
- * unknown if the leader runs an older release.
+ * unknown if the leader has not reported.
  * @param {GroupView} view
  * @param {any} member
  */

@@ -74,12 +74,12 @@ export function groupsPage() {
       return { node, overview, groups: groups.map(shownOf) };
     },
     show: ({ node, overview, groups }) => [
-      overview && totals(overview, node),
+      totals(overview, node),
       h("h2", {}, t("groups.local", { id: node })),
       h(
         "p",
         { class: "dim" },
-        overview?.kinds.length > 0 && `${t("kinds.summed")} `,
+        overview.kinds.length > 0 && `${t("kinds.summed")} `,
         h("a", { href: linkTo("map") }, t("map.all")),
       ),
       table(

@@ -78,9 +78,8 @@ export function kindPage([kind = ""], context) {
   const removeButton = (name) =>
     button(t("remove"), () => remove(name).then(context.refresh), { key: `remove ${name}` });
 
-  /** @param {import("../overview.js").Overview | null} overview */
+  /** @param {import("../overview.js").Overview} overview */
   const show = (overview) => {
-    if (!overview) return notice(t("groups.olderRelease"));
     const counts = overview.kinds.find(({ name }) => name === kind);
     if (!counts) return notice(t("kind.none", { kind }));
     const empty = t(counts.groups === 0 ? "kind.empty" : "groups.notFound");

@@ -144,9 +144,8 @@ export function mapPage(_, context) {
   const progress = new RepairProgress();
   const of = filters.value("of");
 
-  /** @param {{overview: Overview | null, failovers: ReturnType<typeof failoversOf>}} data */
+  /** @param {{overview: Overview, failovers: ReturnType<typeof failoversOf>}} data */
   const show = ({ overview, failovers }) => {
-    if (!overview) return notice(t("groups.olderRelease"));
     const { kinds, apps, total, nodes, groups, matching } = overview;
     const counts = [...kinds, ...apps].find(({ name }) => name === of) ?? total;
     const isFiltered = Boolean(filters.value("name") || filters.value("only"));
@@ -198,10 +197,10 @@ export function mapPage(_, context) {
         loadActivity(),
       ]);
       const changes = activity ? changesOf(activity) : [];
-      const failovers = failoversOf(overview?.nodes ?? [], changes, activity?.time_ms ?? 0);
+      const failovers = failoversOf(overview.nodes, changes, activity?.time_ms ?? 0);
       return { overview, failovers, selection };
     },
-    refreshMs: ({ overview }) => (overview && isRepairNear(overview) ? REPAIR_REFRESH_MS : null),
+    refreshMs: ({ overview }) => (isRepairNear(overview) ? REPAIR_REFRESH_MS : null),
     show,
   };
 }

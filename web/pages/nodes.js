@@ -77,7 +77,7 @@ export function nodesPage() {
         own: own.id,
         version: own.version,
         nodes: nodes.map(({ id, address, peer }) => {
-          const share = overview?.nodes.find((node) => node.id === id);
+          const share = overview.nodes.find((node) => node.id === id);
           const uptime = activity?.nodes.find((node) => node.id === id)?.uptime_ms;
           return {
             id,

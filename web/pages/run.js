@@ -92,7 +92,7 @@ export function runPage([app = "", type = "", ...rest], context) {
     const [status, page] = await Promise.all([runs.status(run), runs.steps(run, from)]);
     if (!status.phase) return null;
     await addEffectAttempts(run, page.steps);
-    const offersRetryNow = await canRetryNow([status], page.steps);
+    const offersRetryNow = canRetryNow([status], page.steps);
     const times = page.steps.map((/** @type {any} */ step) => step.ended_ms ?? step.started_ms);
     const latest = Math.max(status.ended_ms ?? status.started_ms, ...times);
     return { status, page, now: status.ended_ms ? latest : roundedNow(latest), offersRetryNow };

@@ -1,5 +1,5 @@
 // Finds the steps of a run whose attempts fail, and whether their pauses can be ended.
-import { actors, apps, cluster, Rejection, runs } from "../api.js";
+import { actors, apps, Rejection, runs } from "../api.js";
 import { formatExact, parseExact } from "../exact_json.js";
 import { t } from "../language.js";
 import { number } from "../page.js";
@@ -8,7 +8,6 @@ import { session } from "../session.js";
 /** @typedef {import("../api.js").Actor} Actor */
 /** @typedef {import("./run_steps.js").Step} Step */
 
-const RETRY_NOW_LEVEL = 5;
 /** Each costs a request. */
 const DESCRIBED_EFFECTS_MAX = 20;
 /** For each run of a list. As other effects end, one that keeps failing becomes the oldest. */
@@ -74,21 +73,14 @@ export async function findFailingStep(run, status) {
   }
 }
 
-/** The level never falls. */
-let hasLevel = false;
-
 /**
  * Whether the user can end a pause between attempts in one of these runs.
  * @param {any[]} statuses
  * @param {Step[]} steps of those runs, after `addEffectAttempts`
  */
-export async function canRetryNow(statuses, steps) {
+export function canRetryNow(statuses, steps) {
   const isPausing =
     statuses.flatMap(awaitedEffects).some((step) => step.due_ms) ||
     steps.some((step) => step.isRetriedByLeader);
-  if (!isPausing || !session.isAdministrator) return false;
-  hasLevel ||= (await cluster.groups()).groups.some(
-    (/** @type {{level: number}} */ group) => group.level >= RETRY_NOW_LEVEL,
-  );
-  return hasLevel;
+  return isPausing && session.isAdministrator;
 }

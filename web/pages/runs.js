@@ -283,7 +283,7 @@ export function runsPage([app = "", type = ""], context) {
     if (!session.mayList(app, type, filter.prefix ?? "")) return null;
     const [page, counts] = await Promise.all([findRuns(filter), counter.count(type, filter)]);
     const found = await Promise.all(page.runs.map(({ key }) => readRun(key)));
-    const offersRetryNow = await canRetryNow(
+    const offersRetryNow = canRetryNow(
       found.map(({ status }) => status),
       found.flatMap(({ failing }) => failing ?? []),
     );
