@@ -338,11 +338,6 @@ call_result app_views::answer(const call_message& request) {
       if (!shard) return raft::unexpected(expired);
       reply.fields[std::to_string(i)] = describe_pinned(*shard);
     }
-  } else if (ask == "unapplied") {  // asked by nodes below feature level 7
-    reply.fields = nlohmann::json::object();
-    for (const auto& group : node_->inside().stored->unregistered()) {
-      reply.fields[group.stored.name] = group.last_command.value();
-    }
   } else if (ask == "keep") {
     local_.find(view, 0);
   } else {

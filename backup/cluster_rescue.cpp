@@ -91,10 +91,7 @@ rescue_result cluster_rescue::rescue_here(const std::string& group, std::string 
 rescue_result cluster_rescue::rescue_group(const std::string& group, const std::string& plan) {
   const auto view = rescue_here(group, {});
   const bool is_due = view && view->quorum == quorum_state::lost && view->plan == plan;
-  const auto entry = node_->inside().groups->find(group);
-  const bool has_directory =
-      directory_ && entry && codec::supports(entry->level(), codec::feature::placement);
-  if (is_due && has_directory && group != codec::directory_group_name) {
+  if (is_due && directory_ && group != codec::directory_group_name) {
     if (auto why = prepare_directory(); why.code != error_code::ok) return raft::unexpected(why);
   }
   return rescue_here(group, plan);
@@ -104,8 +101,7 @@ error cluster_rescue::prepare_directory() {
   if (directory_->mode() == placement_mode::running) static_cast<void>(catch_up());
   if (directory_->mode() == placement_mode::running) {
     return {error_code::refused,
-            "placement is running, and must be paused for a rescue: use the troupectl of this "
-            "release",
+            "placement is running, and must be paused for a rescue: use troupectl rescue",
             {}};
   }
   if (directory_->mode() == placement_mode::paused) return {};
@@ -123,7 +119,7 @@ error cluster_rescue::try_directory_rescue() {
   nlohmann::json best_view;
   bool has_leader = false;
   for (const auto& [id, view] : calls_.call_all({{{"ask", "directory"}}})) {
-    // A node of an earlier release has no directory.
+    // A node that has not called enable_recovery() does not know the request.
     if (!view && view.error().code != error_code::unknown_group) return view.error();
     if (!view || view->fields.empty()) continue;
     has_leader = has_leader || view->fields.at("fading") == true;
@@ -223,6 +219,7 @@ raft::expected<cluster_remains, error> cluster_rescue::remains(
     }
   }
   auto found = find_remains(state, replicas);
+  // A directory that lost its quorum before it stored this level has recorded no starts.
   const bool has_starts =
       directory_supports(*node_->inside().groups, codec::feature::start_records);
   const auto is_reached = [all = calls_.reached()](auto id) { return placement::has(all, id); };

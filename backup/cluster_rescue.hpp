@@ -44,9 +44,9 @@ class cluster_rescue {
   /// A page of this node's replicas, sorted; empty after the last. Leaves out those of removed
   /// groups, and has a trouble for one that this node stores or should start, but does not run.
   [[nodiscard]] std::vector<surveyed_replica> survivors_after(const std::string& group) const;
-  /// All those of `node`. A node below feature level 7 reports only the groups in `names`.
+  /// All those of `node`.
   [[nodiscard]] raft::expected<std::vector<surveyed_replica>, error> survivors_on(
-      raft::node_id node, const std::vector<std::string>& names) const;
+      raft::node_id node) const;
 
   /// Asks every node that this one reaches. Needs no quorum.
   raft::expected<rescue_survey, error> survey();

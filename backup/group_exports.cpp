@@ -42,7 +42,6 @@ nlohmann::json describe_replica(const group_status& replica, raft::log_index las
           {"disputed", has(problem_kind::no_majority)}};
 }
 
-/// A node below feature level 7 reports only what it has applied.
 groups::seen_replica replica_in(raft::node_id node, const nlohmann::json& reply,
                                 const std::string& id) {
   const auto shown = reply.value(id + "#", nlohmann::json::object());
@@ -107,10 +106,6 @@ class app_views::batch {
     std::map<raft::node_id, std::vector<std::size_t>> held_by;
     for (std::size_t i = 0; i < shards_.size(); ++i) {
       if (!result.groups[i].holder.is_none()) held_by[shards_[i].holder].push_back(i);
-    }
-    // An older node would drop the view.
-    if (!codec::supports(groups::agreed_level(*views_.node_), codec::feature::group_batches)) {
-      return {};
     }
     bool is_complete = true;
     for (const auto& [holder, numbers] : held_by) {

@@ -62,7 +62,7 @@ std::optional<raft::node_id> restorer_of(const std::string& app,
     if (field("share") == true) with_share = id;
     if (field("coordinating") != true) continue;
     has_coordinator = true;
-    const auto names = field("names");  // an older release sends none
+    const auto names = field("names");
     if (names.empty() || std::find(names.begin(), names.end(), app) != names.end()) return id;
   }
   return has_coordinator ? std::nullopt : with_share;
@@ -401,7 +401,7 @@ call_result placed_restore::answer(const call_message& request) {
       }
       return reply_with({error_code::no_leader, "it does not run group " + name + " yet", {}});
     }
-    // An earlier release sends no origin.
+    // A node of 0.6.0 sends no origin.
     const auto origin = fields.at("replace") == true ? "" : fields.value("origin", "unknown");
     return reply_with(own_share_.objection_to(groups, origin));
   }

@@ -324,7 +324,7 @@ namespace troupe {
 
 error back_up(node& on, const std::string& file, std::chrono::milliseconds timeout) {
   return groups::with_services(on, [&](const groups::backup_services& services) {
-    auto why = groups::repeat_for(timeout, [&] { return check_recovery_nodes(on, services); });
+    auto why = groups::repeat_for(timeout, [&] { return check_recovery_nodes(services); });
     if (why.code != error_code::ok) return why;
     return groups::backup_saver(on, *services.views, timeout).save(file);
   });

@@ -3,7 +3,6 @@
 #include <thread>
 
 #include "actors/own_thread.hpp"
-#include "cluster/directory/level_check.hpp"
 #include "node/node_internals.hpp"
 #include "troupe/recovery.hpp"
 
@@ -34,11 +33,7 @@ error repeat_for(std::chrono::milliseconds timeout, const std::function<error()>
   }
 }
 
-error check_recovery_nodes(node& on, const backup_services& services) {
-  const auto& facts = *on.inside().facts;
-  if (!supports(facts.nodes->agreed(), codec::feature::kinds)) {
-    return check_level(facts, codec::feature::kinds, "recovery without troupectl");
-  }
+error check_recovery_nodes(const backup_services& services) {
   for (const auto id : services.rescuer->reached()) {
     auto why = services.rescuer->ping(id);
     if (why.code == error_code::ok) continue;

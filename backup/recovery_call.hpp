@@ -16,7 +16,7 @@ bool may_pass(const error& why);
 /// Repeats `attempt` while its error may pass, for at most `timeout`.
 error repeat_for(std::chrono::milliseconds timeout, const std::function<error()>& attempt);
 
-/// Fails unless the cluster has the level, and every connected node has called enable_recovery().
-error check_recovery_nodes(node& on, const backup_services& services);
+/// Fails unless every connected node has called enable_recovery().
+error check_recovery_nodes(const backup_services& services);
 
 }  // namespace troupe::groups

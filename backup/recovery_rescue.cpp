@@ -100,10 +100,8 @@ class rescue_run {
     for (const auto& [name, app] : (*state)->apps) {
       if (app.is_kind()) facts.kinds.insert(name);
     }
-    std::vector names(facts.expected.begin(), facts.expected.end());
-    names.emplace_back(codec::directory_group_name);
     for (const auto id : rescuer_.reached()) {
-      auto replicas = rescuer_.survivors_on(id, names);
+      auto replicas = rescuer_.survivors_on(id);
       if (!replicas) return raft::unexpected(replicas.error());
       facts.add(id, *std::move(replicas));
     }
@@ -192,7 +190,7 @@ error rescue_cluster(node& on, std::vector<raft::node_id> lost, const rescue_opt
   return groups::with_services(on, [&](const groups::backup_services& services) {
     groups::rescue_run run(on, *services.rescuer, lost, options);
     auto why = groups::repeat_for(options.timeout, [&] {
-      const auto obstacle = check_recovery_nodes(on, services);
+      const auto obstacle = check_recovery_nodes(services);
       return obstacle.code == error_code::ok ? run.advance() : obstacle;
     });
     if (groups::may_pass(why)) why.code = error_code::change_pending;

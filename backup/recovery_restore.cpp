@@ -201,7 +201,7 @@ error restore(node& on, const std::string& file, const restore_options& options)
     auto state = groups::restore_state::none;
     const auto timeout = std::min(options.timeout, groups::restore_step_timeout);
     auto why = groups::repeat_for(timeout, [&] {
-      auto obstacle = check_recovery_nodes(on, services);
+      auto obstacle = check_recovery_nodes(services);
       if (obstacle.code == error_code::ok) obstacle = groups::check_kinds_exist(on, *wanted);
       if (obstacle.code != error_code::ok) return obstacle;
       const auto begun = services.restorer->begin(*wanted);

@@ -30,14 +30,13 @@ nlohmann::json encode_view(const rescue_view& view) {
 }
 
 surveyed_replica decode_replica(raft::node_id node, std::string group, const nlohmann::json& view) {
-  return {
-      std::move(group),
-      {node, view.at("quorum").get<quorum_state>(),
-       raft::log_index{view.at("index").get<std::uint64_t>()},
-       raft::term{view.at("term").get<std::uint64_t>()}, nodes_in(view.at("reached")),
-       nodes_in(view.at("lost")), view.at("plan").get<std::string>(), view.at("copy").get<bool>(),
-       raft::log_index{view.value("applied", view.at("index").get<std::uint64_t>())}},
-      view.value("trouble", "")};
+  return {std::move(group),
+          {node, view.at("quorum").get<quorum_state>(),
+           raft::log_index{view.at("index").get<std::uint64_t>()},
+           raft::term{view.at("term").get<std::uint64_t>()}, nodes_in(view.at("reached")),
+           nodes_in(view.at("lost")), view.at("plan").get<std::string>(),
+           view.at("copy").get<bool>(), raft::log_index{view.at("applied").get<std::uint64_t>()}},
+          view.value("trouble", "")};
 }
 
 /// Calls `send` with a JSON object of up to groups_per_batch of the texts at a time.
@@ -146,49 +145,23 @@ call_result cluster_rescue::local_views(const nlohmann::json& request) {
     const auto refused = rescue_groups(request.at("plans").get<text_by_group>());
     if (!refused) return raft::unexpected(refused.error());
     reply.fields["#refused"] = *refused;
-    return reply;
   }
-  // A node below feature level 7 asks for groups by name, and expects an error for the first.
-  for (const auto& [group, plan] : request.at("plans").items()) {
-    const auto view = rescue_here(group, plan.get<std::string>());
-    if (view) reply.fields[group] = encode_view(*view);
-    if (view || view.error().code == error_code::unknown_group) continue;
-    return raft::unexpected(error{view.error().code, group + ": " + view.error().message, {}});
-  }
-  return reply;
+  return reply;  // empty for ping()
 }
 
 // ---- on other nodes
 // ------------------------------------------------------------------------------
 
 raft::expected<std::vector<surveyed_replica>, error> cluster_rescue::survivors_on(
-    raft::node_id node, const std::vector<std::string>& names) const {
+    raft::node_id node) const {
   std::vector<surveyed_replica> all;
-  error why;
-  const auto ask = [&](nlohmann::json fields) {
-    fields["ask"] = "groups";
-    auto reply = why.code == error_code::ok ? calls_.start(node, {std::move(fields)}).wait()
-                                            : raft::unexpected(why);
-    if (!reply) why = reply.error();
-    return reply ? reply->fields : nlohmann::json::object();
-  };
-  const auto add = [&](const nlohmann::json& views) {
-    for (const auto& [group, view] : views.items()) {
-      all.push_back(decode_replica(node, group, view));
-    }
-    return !views.empty();
-  };
-  auto reply = ask({{"plans", nlohmann::json::object()}, {"after", ""}});
-  while (reply.contains("#page") && add(reply.at("#page"))) {
-    reply = ask({{"plans", nlohmann::json::object()}, {"after", all.back().group}});
+  for (std::string after;; after = all.back().group) {
+    const auto reply = calls_.start(node, {{{"ask", "groups"}, {"after", after}}}).wait();
+    if (!reply) return raft::unexpected(reply.error());
+    const auto& page = reply->fields.at("#page");
+    if (page.empty()) return all;
+    for (const auto& [group, view] : page.items()) all.push_back(decode_replica(node, group, view));
   }
-  if (!reply.contains("#page")) {
-    text_by_group looks;
-    for (const auto& name : names) looks[name];
-    in_batches(looks, [&](const nlohmann::json& batch) { add(ask({{"plans", batch}})); });
-  }
-  if (why.code != error_code::ok) return raft::unexpected(std::move(why));
-  return all;
 }
 
 raft::expected<text_by_group, error> cluster_rescue::rescue_on(raft::node_id node,

@@ -57,7 +57,7 @@ struct restore_plan {
   std::map<std::string, raft::group_id> ids{};
   /// The apps with one shard that are marked too, because that keeps their pauses.
   std::set<std::string> paused{};
-  /// The number of its hold in the directory; 0 if it pauses placement instead.
+  /// The number of its hold in the directory; 0 in a stored plan that pauses placement instead.
   std::uint64_t hold = 0;
   /// Empty if the groups' data may be discarded. Otherwise it identifies the client's backup, also
   /// in a share, so that a repetition recognizes the groups that are restored already.

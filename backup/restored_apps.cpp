@@ -4,10 +4,8 @@
 #include <chrono>
 
 #include "backup/awaited.hpp"
-#include "backup/cluster_survey.hpp"
 #include "cluster/directory/cluster_directory.hpp"
 #include "cluster/placement/planner/app_plan.hpp"
-#include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "durable/protocol.hpp"
 #include "node/node_internals.hpp"
@@ -21,10 +19,8 @@ constexpr std::chrono::seconds app_start_timeout{60};
 
 error try_to_register(node& on, const codec::backup_app& app) {
   awaited<registration_result> registered;
-  const bool is_restored = codec::supports(agreed_level(on), codec::feature::resharding);
-  register_worker_app(
-      on, {.name = app.name, .shard_count = app.shard_count, .is_restored = is_restored},
-      registered.taker());
+  register_worker_app(on, {.name = app.name, .shard_count = app.shard_count, .is_restored = true},
+                      registered.taker());
   if (const auto done = registered.wait(raft::unexpected(no_response())); !done) {
     return done.error();
   }
@@ -82,10 +78,7 @@ std::string check_not_resharded(node& on, const std::vector<std::string>& groups
   const auto is_shard = [state = cluster->snapshot()](const std::string& group) {
     return state->apps.contains(std::string(codec::app_of_shard(group)));
   };
-  if (!codec::supports(agreed_level(on), codec::feature::resharding) ||
-      std::ranges::none_of(groups, is_shard)) {
-    return {};
-  }
+  if (std::ranges::none_of(groups, is_shard)) return {};
   awaited<error> caught_up;
   cluster->catch_up(caught_up.taker());
   if (const auto why = caught_up.wait(no_response()); why.code != error_code::ok) {

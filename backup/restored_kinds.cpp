@@ -7,7 +7,6 @@
 #include "actors/logging.hpp"
 #include "backup/directory_calls.hpp"
 #include "cluster/directory/cluster_directory.hpp"
-#include "cluster/directory/level_check.hpp"
 #include "cluster/placement/planner/app_plan.hpp"
 #include "cluster/placement/wording.hpp"
 #include "cluster/planning/kind_rules.hpp"
@@ -94,7 +93,7 @@ raft::expected<std::vector<restored_group>, error> groups_to_create(
     if (state.group_ids.contains(name) || std::ranges::none_of(state.nodes, adds_kind)) continue;
     missing.push_back({name, {}, voters});
   }
-  if (state.groups.size() + missing.size() <= groups_limit(*on.inside().groups)) return missing;
+  if (state.groups.size() + missing.size() <= placement::many_groups_max) return missing;
   return raft::unexpected(
       error{error_code::refused,
             "the backup's groups cannot be created: " +

@@ -194,19 +194,15 @@ std::string objection_to_state(const codec::backup_group& saved, codec::backup_r
 raft::expected<std::weak_ptr<const void>, std::string> install_state(
     const state_copies& states, const group_status& now, const wanted_state& wanted,
     codec::backup_reader& from, const std::function<bool()>& is_stopped) {
-  auto level_min = wanted.level_min;
   std::optional<dependent_rows> dependent;
   const auto keys = persistence::dependent_keys_of(now.id);
-  if (keys && codec::supports(wanted.cluster_level, codec::feature::tokens)) {
-    dependent = dependent_rows{*keys, wanted.at};
-    level_min =
-        std::max(level_min, static_cast<std::uint32_t>(codec::level_of(codec::feature::tokens)));
-  }
+  if (keys) dependent = dependent_rows{*keys, wanted.at};
   auto kept = cluster_records_of(states, now.id, dependent);
   if (!kept) return raft::unexpected(kept.error());
   const auto level = level_in(*kept);
-  if (static_cast<std::uint32_t>(level) < level_min) {
-    return raft::unexpected("it is not at feature level " + std::to_string(level_min) + " yet");
+  if (static_cast<std::uint32_t>(level) < wanted.level_min) {
+    return raft::unexpected("it is not at feature level " + std::to_string(wanted.level_min) +
+                            " yet");
   }
   if (codec::supports(wanted.cluster_level, codec::feature::closed_groups)) {
     constexpr char own = static_cast<char>(persistence::state_space::own);

@@ -23,7 +23,7 @@ struct wanted_state {
   raft::log_index at;
   raft::term saved_term;
   std::uint32_t level_min = 0;  ///< of the group
-  codec::group_level cluster_level = codec::group_level::level_0;
+  codec::group_level cluster_level = codec::oldest_live_level;
   std::string origin{};  ///< see restore_plan::origin
   /// Called once the snapshot is made, for state_premise::empty_at. Null if data may be discarded.
   std::function<raft::expected<raft::log_index, std::string>()> empty_at{};

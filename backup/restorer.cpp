@@ -24,7 +24,6 @@
 #include "backup/restored_data.hpp"
 #include "backup/restored_kinds.hpp"
 #include "backup/restored_state.hpp"
-#include "cluster/directory/level_check.hpp"
 #include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "groups/index_margin.hpp"
@@ -263,11 +262,6 @@ raft::expected<std::vector<restored_group>, error> restorer::new_groups(
   const auto apps = worker_apps_in(wanted.apps, wanted.groups);
   const bool has_kinds = std::ranges::any_of(wanted.apps, &codec::backup_app::is_kind);
   if (apps.empty() && !has_kinds) return std::vector<restored_group>{};
-  const auto needed =
-      has_kinds ? static_cast<std::uint32_t>(codec::feature::kinds) : codec::backup_level_min;
-  if (auto why = check_level(needed); !why.empty()) {
-    return raft::unexpected(error{error_code::refused, std::move(why), {}});
-  }
   auto shards = shards_to_create(*node_, apps);
   if (!shards) return shards;
   auto all = groups_to_create(*node_, wanted.apps, wanted.groups);
@@ -370,11 +364,6 @@ raft::expected<restore_progress, error> restorer::begin(wanted_restore wanted) {
       !wanted.replace && last && last->backup == wanted.backup && !last->failed.empty();
   if (repeats_failed) {
     std::erase_if(wanted.groups, [&](const auto& name) { return !last->failed.contains(name); });
-  }
-  // A node of an earlier release would wait for all voters of its share, with placement paused.
-  if (mode() != placement::placement_mode::disabled &&
-      !directory_supports(*node_->inside().groups, codec::feature::group_holds)) {
-    wanted.allows_failures = false;
   }
   const auto created = new_groups(wanted);
   if (!created) return raft::unexpected(created.error());
@@ -492,17 +481,14 @@ std::set<std::string> restorer::finished_apps(const restore_plan& plan) {
 
 raft::expected<restore_plan, std::string> restorer::with_number(restore_plan plan,
                                                                 std::uint64_t now_ms) {
-  if (marks_ && placed_ && codec::supports(agreed_level(*node_), codec::feature::lasting_pauses)) {
+  if (marks_ && placed_) {
     auto paused = paused_apps(plan, *placed_->directory(), *marks_, [this] { return pause(); });
     if (!paused) return raft::unexpected(std::string("the node is stopping"));
     plan.paused = *std::move(paused);
   }
   if (marks_ && plan.has_records) plan.finished = finished_apps(plan);
   const auto shards = shards_in(plan);
-  if (!marks_ || shards.empty() ||
-      !codec::supports(agreed_level(*node_), codec::feature::restore_marks)) {
-    return plan;
-  }
+  if (!marks_ || shards.empty()) return plan;
   const auto highest = marks_->highest(shards);
   if (!highest) return raft::unexpected(highest.error().message);
   // The time also passes a restore whose node failed before it had marked any shard.
@@ -655,18 +641,13 @@ std::string restorer::plan_shares(const std::vector<codec::backup_group>& groups
   // With an old view the number is too low, so the restore only gives way. It need not fail here.
   static_cast<void>(catch_up_with_directory(*node_));
   const auto cluster = placed_->directory();
-  if (directory_supports(*node_->inside().groups, codec::feature::group_holds)) {
-    plan.hold = cluster->hold.number + 1;
-  }
-  plan.resumes_placement = plan.hold == 0 && cluster->mode == placement::placement_mode::running;
+  plan.hold = cluster->hold.number + 1;
   const auto reached = reached_nodes(*node_);
   for (const auto& saved : groups) {
     const auto* const id = placement::lookup(plan.ids, saved.name);
     const auto* const record = id != nullptr ? placement::lookup(cluster->groups, *id) : nullptr;
     if (record == nullptr) {
       if (id == nullptr) plan.groups.push_back({saved.name, {}, {}});
-    } else if (plan.hold == 0) {
-      plan.groups.push_back({saved.name, {}, {}});  // it leaves its share if it is removed
     } else if (plan.allows_failures && !has_majority_among(record->desired.voters, reached)) {
       plan.failed[saved.name] = missing_voter({{saved.name, {}, record->desired.voters}}, reached);
     } else {

@@ -234,11 +234,9 @@ struct nodes_changed {};
 
 using roster_keeper_actor = caf::typed_actor<caf::reacts_to<nodes_changed>>;
 
-using registry_actor =
-    caf::typed_actor<caf::replies_to<add_group>::with<added>,
-                     caf::replies_to<resolve_peer>::with<resolved_peer>,
-                     caf::reacts_to<restart_group>, caf::reacts_to<nodes_changed>,
-                     caf::reacts_to<stop_group>>;
+using registry_actor = caf::typed_actor<
+    caf::replies_to<add_group>::with<added>, caf::replies_to<resolve_peer>::with<resolved_peer>,
+    caf::reacts_to<restart_group>, caf::reacts_to<nodes_changed>, caf::reacts_to<stop_group>>;
 
 // ---- cluster keeper ----------------------------------------------------------------------------
 
@@ -252,13 +250,6 @@ struct peer_response {
   std::uint64_t round = 0;  ///< of process_choice, when the peer was asked
   error_code code = error_code::ok;
   raft::bytes report;
-};
-
-/// See founder::receive_legacy.
-struct legacy_report {
-  raft::node_id peer;
-  std::vector<raft::node_id> members;
-  std::set<raft::group_id> registered;
 };
 
 struct anchor_status {
@@ -282,10 +273,11 @@ struct forget_founding {
 
 struct groups_added {};
 
-using cluster_keeper_actor = caf::typed_actor<
-    caf::reacts_to<actors::flush>, caf::reacts_to<actors::woken>, caf::reacts_to<peer_question>,
-    caf::reacts_to<peer_response>, caf::reacts_to<anchor_status>, caf::reacts_to<held_replica>,
-    caf::reacts_to<legacy_report>, caf::reacts_to<groups_added>, caf::reacts_to<forget_founding>>;
+using cluster_keeper_actor =
+    caf::typed_actor<caf::reacts_to<actors::flush>, caf::reacts_to<actors::woken>,
+                     caf::reacts_to<peer_question>, caf::reacts_to<peer_response>,
+                     caf::reacts_to<anchor_status>, caf::reacts_to<held_replica>,
+                     caf::reacts_to<groups_added>, caf::reacts_to<forget_founding>>;
 
 // ---- client ------------------------------------------------------------------------------------
 
@@ -337,7 +329,6 @@ void register_messages(caf::actor_system_config& config);
   X(troupe::groups::found_groups)     \
   X(troupe::groups::peer_question)    \
   X(troupe::groups::peer_response)    \
-  X(troupe::groups::legacy_report)    \
   X(troupe::groups::anchor_status)    \
   X(troupe::groups::held_replica)     \
   X(troupe::groups::forget_founding)  \

@@ -42,7 +42,6 @@ inline codec::initial_members initial_members_of(const raft::configuration& peer
 struct anchor_view {
   raft::configuration peers;
   raft::log_index index;
-  bool uses_entries = false;  ///< it is at level 2
   bool leads = false;
   friend bool operator==(const anchor_view&, const anchor_view&) = default;
 };

@@ -12,7 +12,6 @@
 #include "cluster/health/sources.hpp"
 #include "cluster/planning/node_reports.hpp"
 #include "cluster/planning/replica_keeper.hpp"
-#include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "codec/release.hpp"
 #include "groups/requests/ask_all.hpp"
@@ -25,7 +24,7 @@ constexpr const char* health_part = "#health";
 constexpr std::chrono::seconds health_timeout{2};
 /// The request for a report whose links are probed. On the wire: do not change.
 constexpr const char* probing_request = "p";
-/// No node has this part, so every release responds with unknown_group.
+/// No node has this part, so each responds with unknown_group.
 constexpr const char* probe_part = "#probe";
 constexpr std::chrono::seconds probe_timeout{1};
 /// Above the number of nodes, each of which runs one survey at a time.
@@ -104,7 +103,7 @@ health::node_report own_report(const node::internals& inside, const own_state& o
   report.has_directory_leader = own.has_directory_leader;
   report.machine.time_ms = system_now_ms();
   const auto fault = disk_fault(*inside.room, clock::now());
-  // Every release leaves such a node out of its quorums, whatever the fault is.
+  // The rules leave such a node out of their quorums, whatever the fault is.
   report.machine.is_disk_full = !fault.empty() || own.is_disk_slow;
   const std::string reason(fault.empty() ? health::disk_failing_reason : fault);
   if (report.machine.is_disk_full && std::ranges::count(report.not_ready, reason) == 0) {
@@ -273,9 +272,7 @@ void health_surveyor::begin_survey() {
   };
   const actors::gather<answers> all(
       [self, finish](answers got) {
-        self->do_aside([self, finish, got = std::move(got)] {
-          self->watch_followers(self->survey_of(got), finish);
-        });
+        self->do_aside([self, finish, got = std::move(got)] { finish(self->survey_of(got)); });
       },
       {.asked_ms = system_now_ms()});
   const auto& inside = node_->inside();
@@ -285,7 +282,6 @@ void health_surveyor::begin_survey() {
             to.replies = std::move(replies);
             to.answered_ms = system_now_ms();
           }));
-  // Older releases answer this too, so a restart can be judged during an upgrade.
   collect_reports(inside, *inside.others,
                   [all, needs_current, view = inside.cluster](placement::cluster_reports reports) {
                     const bool has_leader = reports.groups.contains(placement::directory_group);
@@ -302,53 +298,23 @@ health::survey health_surveyor::survey_of(const answers& all) const {
   health::survey seen;
   for (const auto& other : inside.others->others()) {
     if (all.replies.contains(other.node)) continue;
-    seen.missing[other.node] = {"node " + to_string(inside.facts->self) + " cannot reach it"};
+    seen.missing[other.node] = "node " + to_string(inside.facts->self) + " cannot reach it";
   }
   for (const auto& [id, reply] : all.replies) {
     if (!reply) {
-      const auto& why = reply.error();
-      const bool is_older = why.code == error_code::unknown_group;
-      seen.missing[id] = {is_older ? "it runs an older release" : why.message, is_older};
+      seen.missing[id] = reply.error().message;
     } else if (auto report = health::decode_report(reply->data.view())) {
       report->machine.asked_ms = all.asked_ms;
       report->machine.answered_ms = all.answered_ms;
       seen.nodes.push_back(*std::move(report));
     } else {
-      seen.missing[id] = {"its report is malformed: " + report.error().what};
+      seen.missing[id] = "its report is malformed: " + report.error().what;
     }
   }
   seen.placement = health::summary_of(inside.facts->self, *inside.cluster->snapshot(),
                                       all.placement, inside.cluster->now_ms());
   if (seen.placement && all.is_directory_stale) seen.placement->is_current = false;
   return seen;
-}
-
-void health_surveyor::watch_followers(health::survey seen,
-                                      std::function<void(const health::survey&)> done) {
-  // From level 4 on, every node reports on its own disk.
-  const bool may_have_older_nodes =
-      !supports(node_->inside().facts->nodes->agreed(), codec::feature::worker_details);
-  if (!may_have_older_nodes || health::find_stalled(seen, seen.nodes).empty()) return done(seen);
-  const auto self = shared_from_this();
-  const auto first = std::make_shared<health::survey>(std::move(seen));
-  const auto compare = [first, done = std::move(done)](const node_replies& replies) {
-    std::vector<health::node_report> later;
-    for (const auto& [id, reply] : replies) {
-      if (!reply) continue;
-      if (auto report = health::decode_report(reply->data.view())) {
-        later.push_back(*std::move(report));
-      }
-    }
-    first->stalled = health::find_stalled(*first, later);
-    done(*first);
-  };
-  do_later([self, compare] {
-    const auto& inside = self->node_->inside();
-    ask_all(*inside.others, inside.facts->self, asked_nodes::connected, health_part, {},
-            probe_timeout, [self, compare](node_replies replies) {
-              self->do_aside([compare, replies = std::move(replies)] { compare(replies); });
-            });
-  });
 }
 
 }  // namespace troupe::groups

@@ -31,8 +31,7 @@ class health_surveyor : public std::enable_shared_from_this<health_surveyor> {
   using describer = std::function<void(const actors::gather<health::node_report>&)>;
   using listener = std::function<void(const health::survey&, const health::verdict&)>;
 
-  /// Call it right after opening the node: a node that does not know the request for a report is
-  /// taken for an older release. Until start(), that request fails.
+  /// Call it right after opening the node. Until start(), a request for a report fails.
   static std::shared_ptr<health_surveyor> open(node& running);
   explicit health_surveyor(node& running) : node_(&running) {}
 
@@ -45,8 +44,7 @@ class health_surveyor : public std::enable_shared_from_this<health_surveyor> {
 
   /// Nodes that are not connected are not asked, and the others have two seconds. With
   /// `needs_current`, the directory is read linearizably if it has a leader, and a link or a disk
-  /// counts only if it completes a probe within a second. Below feature level 4, a follower that
-  /// is behind prolongs the survey by a second; see health::find_stalled().
+  /// counts only if it completes a probe within a second.
   void survey(bool needs_current, listener done);
 
  private:
@@ -57,8 +55,6 @@ class health_surveyor : public std::enable_shared_from_this<health_surveyor> {
   void probe_disk(std::function<void(bool)> done);
   void begin_survey();
   [[nodiscard]] health::survey survey_of(const answers& all) const;
-  /// Asks the nodes a second time if that is needed to fill in `stalled`.
-  void watch_followers(health::survey seen, std::function<void(const health::survey&)> done);
   /// Calls `work` in a second, on an I/O thread. Does nothing after stop().
   void do_later(std::function<void()> work);
   actors::loop_actor::time_point do_due(actors::loop_actor::time_point now);

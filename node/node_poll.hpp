@@ -20,7 +20,7 @@ class neighbours;
 
 struct polled_node {
   raft::node_id id;
-  /// None: it runs an older release, and counts in every group.
+  /// None: it has not called serve_polls(), and counts in every group.
   std::optional<std::set<raft::group_id>> groups{};
 
   [[nodiscard]] bool counts_in(raft::group_id group) const {

@@ -12,7 +12,6 @@
 #include "cluster/directory/cluster_directory.hpp"
 #include "cluster/placement/directory/apply.hpp"
 #include "cluster/placement/wording.hpp"
-#include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 
 namespace troupe::groups {
@@ -27,10 +26,6 @@ raft::unexpected<error> cannot_reshard(const std::string& app, const std::string
 
 raft::expected<std::shared_ptr<const placement::directory>, error> directory_with(
     node& on, const std::string& app) {
-  if (!codec::supports(agreed_level(on), codec::feature::resharding)) {
-    return cannot_reshard(
-        app, "that needs feature level 5. Upgrade every node, then run troupectl finish-upgrade");
-  }
   auto state = current_directory(on);
   if (!state || ((*state)->apps.contains(app) && !(*state)->is_kind(app))) return state;
   return raft::unexpected(error{

@@ -1,7 +1,7 @@
 // operations: what an operator does with a resharding, through any node: check, begin, watch and
 // cancel it. Independent of HTTP and of the steps in between. All functions block.
 //
-// Common errors: unknown_group; refused below feature level 5; that of reading the directory.
+// Common errors: unknown_group; that of reading the directory.
 #pragma once
 
 #include <cstdint>

@@ -102,12 +102,6 @@ rescue_action placement_action(const rescue_facts& facts, const rescue_decisions
 void rescue_facts::add(raft::node_id node, std::vector<surveyed_replica> its) {
   surveyed.insert(node);
   std::ranges::move(its, std::back_inserter(replicas));
-  const auto lacks_id = [this](const surveyed_replica& r) {
-    return kinds.contains(std::string(codec::kind_named_by(r.group))) &&
-           codec::split_exact_name(r.group).id.is_none();
-  };
-  if (std::ranges::none_of(replicas, lacks_id)) return;
-  for (auto& replica : replicas) replica.group = plain_name(replica.group);
 }
 
 void rescue_history::note(const std::vector<due_rescue>& due,
@@ -146,14 +140,14 @@ rescue_needs assess_rescue(const rescue_facts& facts, const rescue_decisions& de
     if (!is_directory && !is_expected && (!is_independent || facts.is_placed)) continue;
     if (is_independent && !found.is_run) continue;
     if (found.members.empty() && found.trouble.empty()) {
-      // A cluster below feature level 2 has no directory.
+      // Without placement, the directory may never have been founded.
       if (is_independent || (is_directory && !facts.is_placed)) continue;
       needs.obstacle = name + ": " + no_member_text;
       needs.is_hopeless = true;
       continue;
     }
     // Every node has the other groups, so one that lists no replica may be about to start it. A
-    // node that reports IDs has a trouble for such a replica of a kind.
+    // node has a trouble for such a replica of a kind.
     const bool may_be_absent = group != name || (facts.is_placed && !is_directory);
     const auto best = judge_group(
         group, found, may_be_absent ? surveyed : std::vector<raft::node_id>{}, decided, history);

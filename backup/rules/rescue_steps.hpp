@@ -42,8 +42,6 @@ struct rescue_facts {
   std::vector<std::string> unknown{};                   ///< to the directory
   std::map<std::string, node_set> without_survivors{};  ///< with their nodes
 
-  /// Call it once `kinds` is set. A node below feature level 7 reports no IDs; then all groups are
-  /// known by name, so that the replicas of one are compared with each other.
   void add(raft::node_id node, std::vector<surveyed_replica> its);
 };
 

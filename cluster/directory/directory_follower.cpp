@@ -5,8 +5,6 @@
 
 #include "actors/gather.hpp"
 #include "cluster/directory/following_rules.hpp"
-#include "cluster/directory/level_check.hpp"
-#include "codec/feature.hpp"
 #include "groups/peers/next_book.hpp"
 #include "raft/rescue.hpp"
 
@@ -151,7 +149,7 @@ raft::configuration directory_follower::wanted_members(
 std::optional<raft::configuration> directory_follower::unrecorded_members(
     raft::group_id reference, const raft::configuration& peers) const {
   std::optional<raft::configuration> members;
-  if (*is_restoring_ || !directory_supports(*groups_, codec::feature::cluster_members)) return {};
+  if (*is_restoring_) return {};
   cluster_->read([&](const auto& state) { members = members_to_record(state, reference, peers); });
   return members;
 }
@@ -171,9 +169,7 @@ bool directory_follower::can_follow() const {
   const auto& nodes = *facts_->nodes;
   if (!nodes.founding_of(placement::directory_group).is_founded) {
     // It is about to be founded, perhaps with the members from before a change.
-    const auto oldest = groups_->find(nodes.oldest_group());
-    return oldest && supports(oldest->level(), codec::feature::placement) &&
-           nodes.founding_waits_for().empty();
+    return groups_->find(nodes.oldest_group()) && nodes.founding_waits_for().empty();
   }
   const auto peers = nodes.configuration_of(placement::directory_group);
   const auto away = unreachable_members(*facts_, peers);

@@ -6,9 +6,7 @@
 #include "actors/callback.hpp"
 #include "actors/gather.hpp"
 #include "cluster/directory/app_table.hpp"
-#include "cluster/directory/level_check.hpp"
 #include "cluster/directory/record_rules.hpp"
-#include "codec/feature.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -93,8 +91,7 @@ clock::time_point directory_keeper::step(clock::time_point now) {
   for (const auto& [id, outcome] : nodes.reaches(now)) {
     if (outcome > reach::responds) unreachable.push_back(id);
   }
-  const inputs current{nodes.groups_version(), apps_->revision(), is_adding_(), unreachable,
-                       may_declare_kinds()};
+  const inputs current{nodes.groups_version(), apps_->revision(), is_adding_(), unreachable};
   if (std::exchange(seen_, current) != current) {
     is_dirty_ = true;
     check_at_ = now;
@@ -151,11 +148,6 @@ clock::time_point directory_keeper::follow_groups(clock::time_point now) {
   return follow_at_;
 }
 
-/// The planner of an earlier release would take a kind for an app.
-bool directory_keeper::may_declare_kinds() const {
-  return supports(facts_->nodes->agreed(), codec::feature::kinds);
-}
-
 placement::node_description directory_keeper::describe_node() const {
   placement::node_description own{facts_->birth, facts_->zone, facts_->weight, {}};
   for (const auto& entry : groups_->all()) {
@@ -167,7 +159,7 @@ placement::node_description directory_keeper::describe_node() const {
   }
   if (apps_->maker_of_worker_apps()) own.supported[placement::worker_host_name] = {1, 1};
   for (const auto& app : apps_->all()) {
-    if (app->registration != 0 || (app->is_kind() && !may_declare_kinds())) continue;
+    if (app->registration != 0) continue;
     own.supported[app->name] = app->versions;
     own.shard_counts[app->name] = app->shard_count;
   }
@@ -180,8 +172,7 @@ void directory_keeper::correct_records(const placement::node_list& unreachable) 
   actual_groups actual{{},
                        [&](raft::group_id id) { return nodes.configuration_of(id); },
                        [&](raft::group_id id) { return nodes.founding_of(id).is_founded; },
-                       unreachable,
-                       groups_limit(*groups_)};
+                       unreachable};
   for (const auto& entry : term ? groups_->all() : std::vector<group_entry_ptr>{}) {
     if (!entry->is_shard()) actual.plain.emplace(entry->id(), entry->name());
   }

@@ -51,7 +51,7 @@ class directory_keeper {
 
  private:
   /// All that the records depend on, apart from the directory: see step().
-  using inputs = std::tuple<std::uint64_t, std::size_t, bool, placement::node_list, bool>;
+  using inputs = std::tuple<std::uint64_t, std::size_t, bool, placement::node_list>;
 
   struct waiter {
     clock::time_point until;
@@ -65,7 +65,6 @@ class directory_keeper {
   clock::time_point follow_groups(clock::time_point now);
   void correct_records(const placement::node_list& unreachable);
   [[nodiscard]] placement::node_description describe_node() const;
-  [[nodiscard]] bool may_declare_kinds() const;
   [[nodiscard]] std::chrono::milliseconds timeout() const {
     return facts_->tick * facts_->election_timeout_ticks;
   }
@@ -91,7 +90,7 @@ class directory_keeper {
   clock::time_point follow_at_;  ///< never while a step is in flight
 
   std::once_flag stopped_;
-  std::atomic<bool> is_started_{false};  ///< not before feature level 2
+  std::atomic<bool> is_started_{false};
   actors::loop_actor loop_{"directory", actors::loop_actor::runs::detached};
   actors::inbox<directory_events> inbox_{loop_};
 };

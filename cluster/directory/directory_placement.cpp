@@ -8,7 +8,6 @@
 #include "cluster/directory/app_table.hpp"
 #include "cluster/directory/cluster_directory.hpp"
 #include "cluster/directory/directory_follower.hpp"
-#include "cluster/directory/level_check.hpp"
 #include "cluster/directory/reconciler.hpp"
 #include "groups/requests/shard_names.hpp"
 #include "persistence/wording.hpp"
@@ -68,8 +67,7 @@ class directory_placement final : public group_placement {
     const std::string app(app_named_by(group));
     // Clients and other nodes reach a starting node before it has its groups and the directory.
     const bool is_adding = apps_->is_adding();
-    bool has_directory =
-        is_remote && check_placement_level(*facts_, {}).code != error_code::refused;
+    bool has_directory = is_remote;
     std::uint32_t shard_count = 0;
     bool is_listed = false;
     bool is_resharding = false;
@@ -84,8 +82,6 @@ class directory_placement final : public group_placement {
     });
     if (const auto added = shard_count == 0 ? apps_->find(app) : nullptr) {
       shard_count = added->shard_count;
-      auto why = check_placement_level(*facts_, "app '" + app + "'");
-      if (why.code == error_code::refused) return rejected_name(why.code, std::move(why.message));
     }
 
     if (names_a_shard(group, app, shard_count)) return {};
@@ -97,8 +93,7 @@ class directory_placement final : public group_placement {
       return {.outcome = result(response{raft::bytes(std::to_string(shard_count)), {}, {}})};
     }
     if (shard_count == 0 && is_remote &&
-        (groups_->find(group) ||
-         (is_adding && !groups_->find(app) && (is_listed || !has_directory)))) {
+        (groups_->find(group) || (is_adding && !groups_->find(app) && is_listed))) {
       return rejected_name(error_code::no_leader,
                            "this node has not started group '" + group + "' yet");
     }
@@ -188,14 +183,10 @@ class directory_placement final : public group_placement {
       if (named != nullptr) id = *named;
     });
     if (is_app) return std::nullopt;
-    if (id.is_none()) {
-      auto why = check_level(*facts_, codec::feature::kinds, "kind '" + kind + "'");
-      const bool has_no_kinds = why.code == error_code::refused;
-      if (is_kind && has_no_kinds) return rejected_name(why.code, std::move(why.message));
+    if (id.is_none() && !is_kind) {
       // This may name an app that this node does not know yet.
-      const bool may_be_app = app_named_by(group) != group;
-      if (!is_kind && (has_no_kinds || may_be_app)) return std::nullopt;
-      if (!is_kind && is_remote && apps_->is_adding()) {
+      if (app_named_by(group) != group) return std::nullopt;
+      if (is_remote && apps_->is_adding()) {
         return rejected_name(error_code::no_leader,
                              "this node is starting, and has no kind '" + kind + "' yet");
       }

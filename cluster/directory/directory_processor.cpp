@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "actors/recent_events.hpp"
-#include "cluster/directory/level_check.hpp"
 #include "cluster/placement/directory/apply.hpp"
 #include "cluster/placement/format/entries.hpp"
 #include "codec/feature.hpp"
@@ -116,8 +115,7 @@ class directory_processor final : public processor {
       static_cast<void>(apply_to(*working, clock, placement::reset_after_rescue{}, batch));
     }
     const auto event = leads_ ? event_of(working->state, decoded->command) : std::nullopt;
-    const auto outcome =
-        apply_to(*working, clock, decoded->command, batch, entry.level);
+    const auto outcome = apply_to(*working, clock, decoded->command, batch, entry.level);
     if (event && outcome) {
       actors::note_event(event->what, codec::kind_named_by(event->group), event->group);
     }
@@ -170,7 +168,10 @@ class directory_processor final : public processor {
                               const placement::command& asked, state_batch& batch,
                               codec::group_level level = codec::newest_group_level) {
     auto keys = placement::keys_in_scope(working.state, asked);
-    const placement::entry_stamp entry{clock.position, clock.time_ms, groups_limit_at(level),
+    const auto groups_limit = codec::supports(level, codec::feature::many_groups)
+                                  ? placement::many_groups_max
+                                  : placement::groups_max;
+    const placement::entry_stamp entry{clock.position, clock.time_ms, groups_limit,
                                        codec::supports(level, codec::feature::rescue_leaps)};
     auto outcome = placement::apply(working.state, entry, asked);
     if (!outcome) return outcome;

@@ -4,8 +4,8 @@
 // The directory has the voters of one ordinary group, the *reference*, so it has a quorum whenever
 // that group has. The other members of any group are its learners. Voters change in the directory
 // first: tools watch only the ordinary groups, and an operator may destroy the next node as soon as
-// those show the change. From feature level 7, the shards follow the reference too, through the
-// members that the directory records.
+// those show the change. The shards follow the reference too, through the members that the
+// directory records.
 #pragma once
 
 #include <cstdint>

@@ -44,9 +44,7 @@ bool reconciler::is_on_every_node() const {
 }
 
 bool reconciler::awaits_start() const {
-  if (!spec_.is_shard() || !directory_supports(*groups_, codec::feature::start_records)) {
-    return false;
-  }
+  if (!spec_.is_shard()) return false;
   bool awaits = false;
   cluster_->read([&](const placement::directory& state) {
     const auto* group = placement::lookup(state.groups, spec_.id);
@@ -60,8 +58,8 @@ bool reconciler::follows_rescue() const {
   cluster_->read([&](const placement::directory& state) {
     const auto* group = placement::lookup(state.groups, spec_.id);
     // A rescued directory may not even know that a group of this name was lost.
-    follows = group != nullptr &&
-              (group->replaces_lost || placement::era_of(group->generation.term) > 0);
+    follows =
+        group != nullptr && (group->replaces_lost || placement::era_of(group->generation.term) > 0);
   });
   return follows && directory_supports(*groups_, codec::feature::rescue_leaps);
 }

@@ -28,7 +28,9 @@ placement::adopt_group adoption(raft::group_id id, const std::string& name,
 void correct_plain_groups(const placement::directory& state, const actual_groups& actual,
                           correction_list& commands) {
   for (const auto& [id, name] : actual.plain) {
-    if (state.group_ids.contains(name) || state.groups.size() >= actual.groups_limit) continue;
+    if (state.group_ids.contains(name) || state.groups.size() >= placement::many_groups_max) {
+      continue;
+    }
     auto voters = actual.configuration_of(id).voters;
     if (are_recorded(state, voters)) commands.emplace_back(adoption(id, name, std::move(voters)));
   }

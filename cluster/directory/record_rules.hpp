@@ -28,7 +28,6 @@ struct actual_groups {
   /// False for a plain group after its removal.
   std::function<bool(raft::group_id)> is_founded;
   placement::node_list unreachable;
-  std::size_t groups_limit = placement::groups_max;
 };
 
 /// For the directory's leader. Records plain groups and their removal. While placement is disabled,

@@ -1,7 +1,6 @@
 #include "cluster/founding/address_finder.hpp"
 
 #include "actors/logging.hpp"
-#include "codec/feature.hpp"
 #include "groups/address.hpp"
 
 namespace troupe::groups {
@@ -41,10 +40,7 @@ actors::woken_actor::behavior_type make_finder(finder_pointer self,
     auto there = neighbours(facts, links).others();
     const auto unreachable =
         std::erase_if(there, [](const auto& other) { return !other.is_connected; });
-    if (unreachable == 0 || there.empty() ||
-        !codec::supports(facts->nodes->agreed(), codec::feature::address_queries)) {
-      return;
-    }
+    if (unreachable == 0 || there.empty()) return;
     ask_part(*links, there[self->state.questions++ % there.size()].node, addresses_question, {},
              self->clock().now(), finder_pause, [facts](const result& answer) {
                if (!answer) return;

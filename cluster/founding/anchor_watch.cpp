@@ -4,17 +4,14 @@
 #include <string>
 #include <utility>
 
-#include "codec/feature.hpp"
-
 namespace troupe::groups {
 namespace {
 
 std::optional<anchor_view> view_in(const group_status& status) {
   const auto& core = status.core;
   if (core.soft.leader.is_none() || !core.peers_applied) return std::nullopt;
-  return anchor_view{core.peers, core.applied,
-                     codec::supports(status.level, codec::feature::founding_entries),
-                     core.soft.role == raft::role::leader};
+  return anchor_view{
+      .peers = core.peers, .index = core.applied, .leads = core.soft.role == raft::role::leader};
 }
 
 }  // namespace

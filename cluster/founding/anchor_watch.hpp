@@ -17,7 +17,6 @@ class anchor_watch {
   /// Empty until the replica has been ready.
   [[nodiscard]] const std::optional<anchor_view>& view() const { return view_; }
   /// Whether groups are founded by entries in the anchor's log.
-  [[nodiscard]] bool uses_entries() const { return view_ && view_->uses_entries; }
 
   void follow(raft::group_id anchor);
 

@@ -11,7 +11,6 @@
 #include "cluster/founding/anchor_watch.hpp"
 #include "cluster/founding/founding_file.hpp"
 #include "cluster/founding/founding_messages.hpp"
-#include "cluster/founding/legacy_probe.hpp"
 #include "cluster/founding/publish_founding.hpp"
 
 namespace troupe::groups {
@@ -33,7 +32,8 @@ constexpr std::chrono::microseconds pause_per_founded_group{200};
 constexpr std::chrono::milliseconds listening_before_founding{400};
 /// A peer that has not completed a handshake within this share of the timeout is not consulted.
 constexpr int handshakes_per_timeout = 5;
-constexpr std::size_t legacy_probes_max = 1024;
+/// Each step looks at the groups that are not founded yet; the others wait for their turn.
+constexpr std::size_t unfounded_max = 1024;
 
 struct peer_exchange {
   explicit peer_exchange(clock::time_point now) : outcome_at(now) {}
@@ -41,7 +41,6 @@ struct peer_exchange {
   reach outcome = reach::untried;
   clock::time_point outcome_at;
   bool is_asked = false;
-  bool is_legacy = false;
   clock::time_point ask_at;
   clock::time_point retry_at;
   std::vector<codec::process_claim> sent_claims;
@@ -88,11 +87,6 @@ class keeper {
     founder_.committed(report.committed);
   }
 
-  void take(const legacy_report& report) {
-    founder_.receive_legacy(report.peer, report.members, report.registered);
-    has_changed_ = true;
-  }
-
   void take(const anchor_status& status) {
     anchor_.receive(status, !founder_.without_processor(anchor_.group()).empty());
   }
@@ -107,10 +101,9 @@ class keeper {
     question.done->answer(response{raft::bytes(report_for(exchange_of(report->node))), {}, {}});
   }
 
-  void take(const peer_response& answered, const cluster_keeper_actor& self) {
+  void take(const peer_response& answered) {
     auto& peer = exchange_of(answered.peer);
     peer.is_asked = false;
-    if (answered.code == error_code::unknown_group) return receive_legacy(answered, self);
     const auto report = codec::decode_peer_report(answered.report.view());
     if (report && report->node == answered.peer) return receive(*report, answered.round);
     peer.ask_at = peer.retry_at = clock_.now() + facts().tick;
@@ -219,9 +212,7 @@ class keeper {
     peer.sent_claims = claims;
     peer.sent_version = version_;
     peer.sent_wanted = wanted_.size();
-    const auto question =
-        peer.is_legacy ? codec::encode_peer_report({facts().self, {}}) : report_for(peer);
-    ask_part(*node_.links, id, peers_part, raft::bytes(question), now, 2 * timeout(),
+    ask_part(*node_.links, id, peers_part, raft::bytes(report_for(peer)), now, 2 * timeout(),
              [to = self.address(), id, round](const result& answer) {
                send_to(to, peer_response{id, round, answer ? error_code::ok : answer.error().code,
                                          answer ? answer->data : raft::bytes{}});
@@ -233,7 +224,6 @@ class keeper {
     const auto now = clock_.now();
     follow_links(now);
     auto& peer = exchange_of(report.node);
-    peer.is_legacy = false;
     peer.acked_version = report.seen_version;
     if (report.version != peer.seen_version) {
       auto state = codec::decode_founding_state(report.state);
@@ -257,21 +247,6 @@ class keeper {
     if (std::exchange(peer.accepted_round, accepted) != accepted && accepted != 0) {
       resend_to(report.node);
     }
-  }
-
-  void receive_legacy(const peer_response& answered, const cluster_keeper_actor& self) {
-    auto& peer = exchange_of(answered.peer);
-    peer.answered_round = std::max(peer.answered_round, answered.round);
-    if (!std::exchange(peer.is_legacy, true)) {
-      peer.seen_version = 0;
-      peer.other_foundings = 0;
-      table().set_other_foundings(answered.peer, {});
-    }
-    table().receive({answered.peer, {}}, answered.round, clock_.now());
-    if (unfounded_.empty()) return;
-    probe_legacy_peer(
-        *node_.links, facts().self, answered.peer, unfounded_, timeout(),
-        [to = self.address()](legacy_report report) { send_to(to, std::move(report)); });
   }
 
   void compare_foundings(raft::node_id id) {
@@ -353,11 +328,8 @@ class keeper {
   [[nodiscard]] bool waits_to_be_added() const {
     const auto& deciders = founder_.state().deciders;
     const bool is_joining = deciders && deciders->members.empty();
-    return is_joining || std::ranges::any_of(founder_.obstacles(), [&](const auto& each) {
-             const auto& [id, why] = each;
-             return why == obstacle::has_history ||
-                    (why == obstacle::other_members && peers_.contains(id) &&
-                     peers_.at(id).is_legacy);
+    return is_joining || std::ranges::any_of(founder_.obstacles(), [](const auto& each) {
+             return each.second == obstacle::has_history;
            });
   }
 
@@ -365,9 +337,7 @@ class keeper {
     if (std::exchange(published_, founder_.version()) != founder_.version()) {
       version_ = std::max<std::uint64_t>(version_base_ + published_, 1);
       encoded_ = codec::encode_founding_state(founder_.state());
-      for (const auto& [id, peer] : peers_) {
-        if (!peer.is_legacy) compare_foundings(id);
-      }
+      for (const auto& [id, peer] : peers_) compare_foundings(id);
     }
     table().set_founding_waits_for(awaited_nodes(founder_.obstacles(), table().addresses()));
     table().set_oldest_group(founder_.oldest());
@@ -377,13 +347,13 @@ class keeper {
     for (const auto& [id, record] : founder_.state().groups) {
       founding_status status{std::nullopt, record.founded.has_value(),
                              founder_.without_processor(id)};
-      // Until it is founded, the directory leaves no trace on disk or on older nodes.
+      // Until it is founded, the directory leaves no trace on disk.
       const bool is_wanted = record.is_registered && id != placement::directory_group;
       if (record.founded || (waits && is_wanted)) status.start = founder_.start_of(id);
       const bool is_awaited = record.is_registered && !record.founded;
       is_settled_ = is_settled_ && !is_awaited && status.without_processor.empty();
       publish_founding(table(), node_, id, std::move(status));
-      if (record.founded || !is_wanted || unfounded_.size() >= legacy_probes_max) continue;
+      if (record.founded || !is_wanted || unfounded_.size() >= unfounded_max) continue;
       if (auto entry = node_.groups->find(id)) unfounded_.push_back(std::move(entry));
     }
   }
@@ -394,7 +364,7 @@ class keeper {
       const auto founding = table().founding_of(codec::group_id_of(name));
       return founding.is_founded && founding.without_processor.empty();
     });
-    if (!anchor_.uses_entries()) return;
+    if (!anchor_.view()) return;
     for (const auto& entry : unfounded_) {
       const bool is_known = std::ranges::find(wanted_, entry->name()) != wanted_.end();
       if (is_known || wanted_.size() >= codec::wanted_groups_max) continue;
@@ -408,7 +378,7 @@ class keeper {
   /// Not while the program may still be adding its own groups.
   void stand_in(const std::string& name, clock::time_point now) {
     const bool is_adding = now < started_ + timeout() || register_at_ != clock::time_point::max();
-    if (!anchor_.uses_entries() || is_adding || node_.groups->find(name)) return;
+    if (!anchor_.view() || is_adding || node_.groups->find(name)) return;
     if (standing_in_.insert(name).second) node_.add_stand_in(name);
   }
 
@@ -497,18 +467,17 @@ cluster_keeper_actor::behavior_type make_cluster_keeper(cluster_keeper_self self
   auto* const rules = self->state.rules.get();
   rules->added();
   act_soon(self);
-  const auto take = [self, rules](const auto&... event) {
-    rules->take(event...);
+  const auto take = [self, rules](const auto& event) {
+    rules->take(event);
     act_soon(self);
   };
   return {
       [=](actors::flush) { act_now(self); },
       [=](actors::woken) { act_soon(self); },
       [=](const peer_question& question) { take(question); },
-      [=](const peer_response& answered) { take(answered, cluster_keeper_actor(self)); },
+      [=](const peer_response& answered) { take(answered); },
       [=](const anchor_status& status) { take(status); },
       [=](const held_replica& report) { take(report); },
-      [=](const legacy_report& report) { take(report); },
       [=](groups_added) {
         rules->added();
         act_soon(self);

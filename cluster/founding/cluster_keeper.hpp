@@ -2,7 +2,7 @@
 // (part `#peers`), stores the founding state, and publishes the results in the peer table.
 //
 //   accepts  peer_question   a peer's report; the response is this node's
-//            peer_response, legacy_report, anchor_status   responses to its own requests
+//            peer_response, anchor_status   responses to its own requests
 //            held_replica    from a member that has entries
 //            forget_founding the group was removed
 //            groups_added    from the registry
@@ -26,7 +26,7 @@ namespace troupe::groups {
 cluster_keeper_actor spawn_cluster_keeper(caf::actor_system& system, cluster_parts node,
                                           std::string path);
 
-/// Must be called before the node listens: a node without this part is treated as an older release.
+/// Must be called before the node listens: peers ask for its report as soon as they connect.
 void serve_peer_reports(neighbours& others, const node_parts& node);
 
 }  // namespace troupe::groups

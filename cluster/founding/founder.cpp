@@ -138,7 +138,7 @@ void founder::rejected(raft::node_id peer, bool has_history) {
 }
 
 void founder::receive(raft::node_id peer, codec::founding_state state) {
-  auto& known = peers_[peer] = {std::nullopt, std::move(state), false};
+  auto& known = peers_[peer] = {std::nullopt, std::move(state)};
   if (state_.nodes_with_history.erase(peer) != 0) ++version_;
   if (conflicts_with(peer).empty()) merge(known.reported);
 }
@@ -149,13 +149,6 @@ void founder::follows(raft::node_id leader, raft::group_id group) {
   merge(peers_.at(leader).reported);
   state_.groups[group].is_held = true;
   ++version_;
-}
-
-void founder::receive_legacy(raft::node_id peer, const std::vector<raft::node_id>& members,
-                             const std::set<raft::group_id>& registered) {
-  auto& known = peers_[peer] = {std::nullopt, {}, true};
-  known.reported.deciders = {.members = initial_members_of(raft::make_configuration(members))};
-  for (const auto group : registered) known.reported.groups[group].is_registered = true;
 }
 
 /// A node without a replica may be connected to two clusters. It keeps the records of one at a
@@ -216,8 +209,11 @@ std::optional<codec::electorate> founder::electorate_for(const founding_inputs& 
   if (const auto id = anchor(); !id.is_none()) {
     if (!in.anchor || in.anchor->peers.is_joint()) return std::nullopt;
     const auto order = state_.groups.at(id).founded.value_or(codec::founding{}).order;
-    return codec::electorate{order + 1, id, in.anchor->index, in.anchor->uses_entries,
-                             initial_members_of(in.anchor->peers)};
+    return codec::electorate{.order = order + 1,
+                             .anchor = id,
+                             .index = in.anchor->index,
+                             .uses_entries = true,
+                             .members = initial_members_of(in.anchor->peers)};
   }
   bool has_history = false;
   bool holds_any = false;
@@ -254,9 +250,8 @@ std::map<raft::node_id, obstacle> founder::obstacles() const {
       continue;
     }
     const auto& theirs = peer->second.reported.deciders;
-    const bool agrees = theirs && (peer->second.is_legacy ? theirs->members == deciders.members
-                                                          : is_same_electorate(*theirs, deciders));
-    if (!agrees) found[member.id] = obstacle::other_members;
+    if (!theirs || !is_same_electorate(*theirs, deciders))
+      found[member.id] = obstacle::other_members;
   }
   return found;
 }
@@ -318,7 +313,6 @@ codec::founding founder::fresh_value(const codec::electorate& deciders,
     } else if (known != inputs.storage_ids.end() && (is_present || deciders.order != 0)) {
       member.storage = known->second;
     }
-    if (is_present && peers_.at(member.id).is_legacy) value.is_confirmed = false;
   }
   return value;
 }
@@ -334,9 +328,8 @@ void founder::confirm(raft::group_id group, const codec::confirmation& own,
     record.confirmed = own;
     ++version_;
   }
-  const bool is_unanimous = std::ranges::all_of(present, [&](raft::node_id id) {
-    return peers_.at(id).is_legacy || matches(record_of(id, group)->confirmed);
-  });
+  const bool is_unanimous = std::ranges::all_of(
+      present, [&](raft::node_id id) { return matches(record_of(id, group)->confirmed); });
   if (is_unanimous) found(record, own.value);
 }
 
@@ -350,7 +343,7 @@ codec::founding_state founder::step(const founding_inputs& inputs) {
   const auto present = deciders ? quorum(*deciders, inputs.may_skip) : std::nullopt;
   if (!deciders || !present) return entry;
   const auto fresh = fresh_value(*deciders, *present, inputs);
-  const bool all_reported = present->size() + 1 == deciders->members.size() && fresh.is_confirmed;
+  const bool all_reported = present->size() + 1 == deciders->members.size();
   if (all_reported && !std::exchange(state_.is_complete, true)) ++version_;
   if (deciders->uses_entries && !(inputs.anchor && inputs.anchor->leads)) return entry;
 
@@ -415,8 +408,7 @@ std::vector<raft::node_id> founder::without_processor(raft::group_id group) cons
                                  [](const auto& each) { return each.second.is_registered; });
     };
     const bool is_missing =
-        founded ? is_current && !peer->second.is_legacy && !has_processor && has_others()
-                : !is_current || !has_processor;
+        founded ? is_current && !has_processor && has_others() : !is_current || !has_processor;
     if (is_missing) nodes.push_back(member.id);
   }
   return nodes;

@@ -9,13 +9,12 @@
 //     oldest group whose processor is registered;
 //   - if no such group is left, the nodes in the peer table.
 //
-// Every member must report the same electorate and have the group's processor. Then each confirms
-// durably, and the group is founded once all have. At level 2 the anchor's leader commits an entry
-// instead, for which a majority is enough. Both are Paxos with the electorate as the ballot: a
-// value that an earlier electorate may have chosen is always carried over.
+// Every member must report the same electorate and have the group's processor. Then the anchor's
+// leader commits an entry, for which a majority is enough. Without an anchor, each member confirms
+// durably, and the group is founded once all have. Both are Paxos with the electorate as the
+// ballot: a value that an earlier electorate may have chosen is always carried over.
 //
-// The directory needs level 2. It is founded by an entry, or without an anchor by all nodes; a node
-// registers it only if it supports that level.
+// The directory is founded by an entry, or by all nodes if none of them was skipped.
 #pragma once
 
 #include <cstdint>
@@ -79,9 +78,6 @@ class founder {
   /// `leader` has added this node to `group` and begins to send it the log. If the node has no
   /// replica yet, this decides which cluster it belongs to: what others reported is discarded.
   void follows(raft::node_id leader, raft::group_id group);
-  /// A peer without this protocol has these processors, and founds their groups with `members`.
-  void receive_legacy(raft::node_id peer, const std::vector<raft::node_id>& members,
-                      const std::set<raft::group_id>& registered);
 
   /// Confirms and founds what the events allow. Returns the entry that the anchor's leader should
   /// propose, which is usually empty.
@@ -109,7 +105,6 @@ class founder {
   struct peer_state {
     std::optional<obstacle> link = obstacle::no_report;  ///< none: `reported` is current
     codec::founding_state reported;
-    bool is_legacy = false;
   };
 
   void merge(const codec::founding_state& other);

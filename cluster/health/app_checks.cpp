@@ -150,14 +150,14 @@ class app_check {
   }
 
   template <class Number>
-  [[nodiscard]] std::uint64_t total(Number shard_report::* count) const {
+  [[nodiscard]] std::uint64_t total(Number shard_report::*count) const {
     std::uint64_t sum = 0;
     for (const auto& [group, shard] : shards_) sum += shard->*count;
     return sum;
   }
 
   /// The longest that any shard has been waiting since this time.
-  [[nodiscard]] std::uint64_t longest_ms(std::uint64_t shard_report::* since_ms) const {
+  [[nodiscard]] std::uint64_t longest_ms(std::uint64_t shard_report::*since_ms) const {
     std::uint64_t longest = 0;
     for (const auto& [group, shard] : shards_) {
       longest = std::max(longest, ms_between(shard->*since_ms, shard->cluster_time_ms));
@@ -166,7 +166,7 @@ class app_check {
   }
 
   /// The shard with the highest value; null unless that is above `limit`.
-  [[nodiscard]] const shard_report* highest(std::uint64_t shard_report::* value,
+  [[nodiscard]] const shard_report* highest(std::uint64_t shard_report::*value,
                                             std::uint64_t limit) const {
     const shard_report* found = nullptr;
     for (const auto& [group, shard] : shards_) {
@@ -220,7 +220,7 @@ class app_check {
   }
 
   void check_queues() const {
-    const auto check = [this](std::uint64_t shard_report::* since_ms, std::uint64_t ms_max,
+    const auto check = [this](std::uint64_t shard_report::*since_ms, std::uint64_t ms_max,
                               const char* what, const remedy& fix) {
       const auto ms = longest_ms(since_ms);
       if (ms <= ms_max) return;
@@ -452,8 +452,7 @@ class app_check {
     if (can_be_named(run)) {
       // `cancel` ends no retries under the rule `interrupt`, or of a shielded step or an undo step.
       fix.ctl(". To see the run: ", actor_command("show", name_, run, "workflow"))
-          .ctl("; to retry at once, from feature level 5: ",
-               actor_command("retry-now", name_, run, "workflow"))
+          .ctl("; to retry at once: ", actor_command("retry-now", name_, run, "workflow"))
           .ctl("; to end it without undoing its steps (a finished run needs delete): ",
                actor_command("terminate", name_, run, "workflow"), true);
     }

@@ -22,7 +22,7 @@ void check_apps(const cluster_picture& cluster, findings& out);
 /// The directory, and groups that have no leader or are not where they should be.
 void check_placement(const cluster_picture& cluster, findings& out);
 /// Nodes that cannot write, and apps that cannot serve for lack of space.
-void check_disks(const survey& seen, const cluster_picture& cluster, findings& out);
+void check_disks(const cluster_picture& cluster, findings& out);
 /// Settings that differ although they must match, or that have no effect.
 void check_settings(const survey& seen, findings& out);
 

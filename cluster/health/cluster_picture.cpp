@@ -99,7 +99,6 @@ std::uint64_t rescues_of(const node_report& node) {
 }
 
 cluster_picture::cluster_picture(const survey& seen) : placement_(&no_placement) {
-  for (const auto& [id, groups] : seen.stalled) stalled_.insert(id);
   find_given_up(seen);
   find_outsiders(seen);
   find_second_processes(seen);
@@ -306,7 +305,7 @@ bool cluster_picture::is_unready(const node_report& node, const std::string& gro
 /// A link that is up says nothing about a replica, and an idle leader does not notice that one has
 /// gone. So the node's own report decides.
 service cluster_picture::service_of(const node_report& node, const std::string& group) const {
-  if (cannot_write(node) || is_stalled(node.id)) return service::none;
+  if (cannot_write(node)) return service::none;
   if (group != codec::directory_group_name) {
     const auto* replica = lookup(node.replicas, group);
     if (replica == nullptr || !replica->is_available || replica->leader.is_none() ||
@@ -325,7 +324,7 @@ bool cluster_picture::has_majority_without(const std::string& group, node_id id)
   std::erase_if(absent, [&](node_id member) {
     const auto* progress = lookup(leader.progress, member);
     const auto* node = find(member);
-    return member != id && progress != nullptr && progress->responds && !is_stalled(member) &&
+    return member != id && progress != nullptr && progress->responds &&
            (node == nullptr || service_of(*node, group) != service::none);
   });
   return raft::has_quorum_without(leader.peers, absent);

@@ -71,8 +71,6 @@ class cluster_picture {
 
   /// Whether one of the node's readiness reasons is about the group.
   [[nodiscard]] bool is_unready(const node_report& node, const std::string& group) const;
-  /// One log holds all groups of a node, so this is about all of them.
-  [[nodiscard]] bool is_stalled(node_id id) const { return stalled_.contains(id); }
   [[nodiscard]] service service_of(const node_report& node, const std::string& group) const;
 
   /// Whether every group has a leader other than `id` that reported, with intact data and a
@@ -95,7 +93,6 @@ class cluster_picture {
   std::map<node_id, member_report> members_;
   std::map<node_id, node_verdict> states_;
   const placement_summary* placement_;
-  node_set stalled_;
   std::map<std::string, const replica_report*> leaders_;
   std::set<std::string> led_;
   std::map<node_id, std::set<std::string>> unready_;

@@ -105,46 +105,9 @@ void check_apps_space(const cluster_picture& cluster, findings& out) {
 
 }  // namespace
 
-void check_disks(const survey& seen, const cluster_picture& cluster, findings& out) {
+void check_disks(const cluster_picture& cluster, findings& out) {
   for (const auto* node : cluster.nodes()) check_node_disk(cluster, *node, out);
   check_apps_space(cluster, out);
-  for (const auto& [id, groups] : seen.stalled) {
-    out.push_back(
-        {kind_named("cannot_write"),
-         node_name(id) + " is connected, but stores no new entries of " + first_few(groups),
-         remedy_for_failing_disk(id), id});
-  }
-}
-
-std::map<node_id, std::vector<std::string>> find_stalled(const survey& seen,
-                                                         const std::vector<node_report>& later) {
-  const cluster_picture cluster(seen);
-  // Its own report has the reason, or it has none because it is down.
-  const auto is_explained = [&](node_id id, const std::string& group) {
-    const auto* node = cluster.find(id);
-    if (node == nullptr) {
-      const auto* missing = lookup(seen.missing, id);
-      return missing == nullptr || !missing->is_older_release;
-    }
-    return !node->not_ready.empty() || cluster.service_of(*node, group) != service::works;
-  };
-  std::map<node_id, std::vector<std::string>> stalled;
-  for (const auto& node : later) {
-    for (const auto& [group, now] : node.replicas) {
-      const auto* before = cluster.leader_of(group);
-      if (before == nullptr || before->leader != node.id || before->term != now.term) continue;
-      for (const auto& [id, was] : before->progress) {
-        const auto* is = lookup(now.progress, id);
-        // Without a match, it receives a snapshot or the leader is new.
-        const bool is_behind = was.responds && !was.match.is_none() && was.match < before->commit;
-        if (is_behind && is != nullptr && is->responds && is->match == was.match &&
-            !is_explained(id, group)) {
-          stalled[id].push_back(group);
-        }
-      }
-    }
-  }
-  return stalled;
 }
 
 }  // namespace troupe::health

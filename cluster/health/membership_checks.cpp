@@ -90,15 +90,6 @@ std::string fault_of_outsider(const outsider& o, const survey& seen) {
   return who + " is not connected; " + o.message;
 }
 
-/// An older node reports only texts, one of which advises either side to discard its data.
-void check_older_rejections(const node_report& node, findings& out) {
-  for (const auto& text : node.conflicts) {
-    out.push_back({kind_named("rejected"),
-                   node_name(node.id) + " reports: " + text.substr(0, text.find(": start it with")),
-                   remedy("keep every data directory, and read the logs of both nodes"), node.id});
-  }
-}
-
 // ---- members -----------------------------------------------------------------------------------
 
 /// Leaves out the groups for which check_processors() explains the member's state.
@@ -296,7 +287,6 @@ void check_membership(const survey& seen, const cluster_picture& cluster, findin
     }
   }
   for (const auto* node : cluster.nodes()) {
-    check_older_rejections(*node, out);
     if (waits_to_be_added(*node) || is_removed(*node)) {
       // A node that takes part in some groups is half added or half removed: see check_member().
       const auto* member = lookup(cluster.members(), node->id);

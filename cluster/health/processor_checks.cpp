@@ -4,7 +4,6 @@
 #include <tuple>
 
 #include "cluster/health/checks.hpp"
-#include "codec/feature.hpp"
 #include "codec/short_listing.hpp"
 #include "groups/group_problem.hpp"
 
@@ -81,7 +80,7 @@ remedy remedy_for_suspended(const shared_problem& p, const cluster_picture& clus
     return start_first(fix.say("; before skipping the entry, "), unknown);
   }
   return inspect_first(fix, "; or check the replicas: ", p.group)
-      .offer("; then, at level 2, drop that command on every replica: ",
+      .offer("; then drop that command on every replica: ",
              {action::skip_entry, {}, p.group, {}, p.index, p.term});
 }
 
@@ -154,12 +153,7 @@ remedy remedy_for(const shared_problem& p, const cluster_picture& cluster) {
         .offer("restart " + nodes + " with a fixed program", action::fix_program, p.nodes, p.group)
         .say(", or resume the actor to try again; see docs/how-to/repair-a-processor.md");
   }
-  const auto can_set_aside = [](const node_report* node) {
-    return codec::supports(codec::group_level{node->level}, codec::feature::set_aside);
-  };
-  if (is_in_handler(p) && std::ranges::any_of(cluster.nodes(), can_set_aside)) {
-    return remedy_for_handler(p);
-  }
+  if (is_in_handler(p)) return remedy_for_handler(p);
   if (p.kind == "not_founded") {
     const auto missing = nodes_with(cluster, p.group, false);
     if (missing.empty()) {
@@ -176,7 +170,7 @@ remedy remedy_for(const shared_problem& p, const cluster_picture& cluster) {
         "processor deterministic");
   }
   if (p.kind == "no_majority") return remedy_for_no_majority(p, cluster);
-  // Only nodes of 0.6.0 and earlier report this, and they reject `group keep` for it.
+  // Only nodes of 0.6.0 report this, and they reject `group keep` for it.
   if (p.kind == "data_differs") {
     return remedy(
         "start the nodes that are down. If this lasts, each node's log names those that "

@@ -1,6 +1,6 @@
 // report: what the health rules know about a cluster: each node's report, and a summary of the
-// directory. Plain data, independent of how it is collected. Whatever an older release does not
-// report keeps its default, which no rule takes for a fault.
+// directory. Plain data, independent of how it is collected. A value that was not collected keeps
+// its default, which no rule takes for a fault.
 #pragma once
 
 #include <algorithm>
@@ -152,7 +152,7 @@ struct workers_report {
   std::string retry_error{};
   /// The oldest version that has stuck runs, is not active and has no worker; 0 if there is none.
   std::uint32_t missing_version = 0;
-  std::map<std::string, unserved_type> unserved_types{};  ///< sent only from level 5
+  std::map<std::string, unserved_type> unserved_types{};
 };
 
 // The readiness reasons of a node that cannot write. No group's name has a space.
@@ -190,13 +190,12 @@ struct node_report {
   bool has_directory_leader = false;                     ///< it knows one, or has only just lost it
   std::vector<std::string> unaccounted{};  ///< replicas that the directory does not place here
   std::vector<rejection_report> rejections{};
-  std::vector<std::string> conflicts{};               ///< from releases that report no `rejections`
   std::uint32_t level = 0;                            ///< the highest feature level of its groups
   std::map<std::string, std::string> settings{};      ///< that must match on all nodes, by flag
   std::map<std::string, std::string> fingerprints{};  ///< of the secret ones
   std::map<std::string, app_report> apps{};           ///< that its program adds
   machine_report machine{};
-  std::map<std::string, workers_report> workers{};  ///< by app; sent only from `level` 4
+  std::map<std::string, workers_report> workers{};  ///< by app
 };
 
 // ---- the directory -----------------------------------------------------------------------------
@@ -258,17 +257,11 @@ struct placement_summary {
 
 // ---- the cluster -------------------------------------------------------------------------------
 
-struct missing_report {
-  std::string why;
-  bool is_older_release = false;  ///< the node responds, but does not know the request
-};
-
 struct survey {
   /// Two processes may claim the same id, and they may belong to different clusters.
   std::vector<node_report> nodes{};
-  std::map<node_id, missing_report> missing{};
-  std::optional<placement_summary> placement{};           ///< none without a directory
-  std::map<node_id, std::vector<std::string>> stalled{};  ///< see find_stalled()
+  std::map<node_id, std::string> missing{};      ///< why a node has no report
+  std::optional<placement_summary> placement{};  ///< none without a directory
 
   // Only a client that contacts the nodes itself has these.
   std::vector<std::string> unanswered{};            ///< why, for each endpoint

@@ -153,7 +153,8 @@ void fields(auto& f, codec::is<node_report> auto& m) {
   f("fingerprints", m.fingerprints, map_of());
   f("apps", m.apps, map_of(as::tuple{6}));
   f("machine", m.machine, as::tuple{11});
-  // After the array of 16, which is all that the releases without level 4 can read.
+  // These follow the array of 16. A node without a group, such as one that waits to be added,
+  // reports level 0 and leaves them out.
   const codec::group_level level{m.level};
   if (codec::supports(level, codec::feature::worker_details)) {
     f("workers", m.workers, map_of(as::tuple{10}));

@@ -75,9 +75,7 @@ void check_level_max(const survey& seen, findings& out) {
     if (!node.settings.contains("level-max")) continue;
     const auto limit = level_max_of(node);
     if (limit < node.level) overridden.insert(node.id);
-    // Releases that report no commit do not know the newest level.
-    if (limit == node.level && limit < static_cast<std::uint32_t>(codec::newest_group_level) &&
-        !node.commit.empty()) {
+    if (limit == node.level && limit < static_cast<std::uint32_t>(codec::newest_group_level)) {
       holding.insert(node.id);
     }
   }

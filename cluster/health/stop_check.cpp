@@ -94,11 +94,8 @@ class group_quorum {
     return voters;
   }
 
-  /// Whether the node runs a release that would report its replicas, and has not.
-  [[nodiscard]] bool is_unknown(node_id id) const {
-    const auto* missing = lookup(seen_.missing, id);
-    return missing != nullptr && !missing->is_older_release;
-  }
+  /// Whether the survey has no report from the node, although it asked for one.
+  [[nodiscard]] bool is_unknown(node_id id) const { return seen_.missing.contains(id); }
 
   [[nodiscard]] service service_of(node_id id) const {
     const auto* placed = lookup(cluster_.placement().nodes, id);
@@ -106,8 +103,7 @@ class group_quorum {
       return service::none;
     }
     if (const auto* node = cluster_.find(id)) return cluster_.service_of(*node, name_);
-    const bool is_excluded = is_unknown(id) || cluster_.is_outsider(id) ||
-                             cluster_.is_stalled(id) || is_without_program(id);
+    const bool is_excluded = is_unknown(id) || cluster_.is_outsider(id) || is_without_program(id);
     return is_excluded ? service::none : service::works;
   }
 

@@ -91,11 +91,6 @@ void check_releases(const survey& seen, findings& out) {
     versions.insert(node.version);
     builds[node.version + (node.commit.empty() ? "" : " (" + node.commit + ")")].insert(node.id);
   }
-  for (const auto& [id, missing] : seen.missing) {
-    if (!missing.is_older_release) continue;
-    versions.emplace();
-    builds["an older release"].insert(id);
-  }
   if (builds.size() < 2) return;
   std::vector<std::string> all;
   all.reserve(builds.size());
@@ -191,7 +186,7 @@ void check_coverage(const survey& seen, const cluster_picture& cluster, findings
     }
     out.push_back({kind_named("not_examined"),
                    node_name(id) + " and the groups that it leads" +
-                       (missing == nullptr ? "" : ": " + missing->why),
+                       (missing == nullptr ? "" : ": " + *missing),
                    std::move(fix), id});
     // The leaders have said what matters most about a follower.
     out.back().kind.is_notice = node.state == node_state::up && !leaders.contains(id);
@@ -276,7 +271,7 @@ verdict diagnose(const survey& seen) {
   check_membership(seen, cluster, out);
   check_coverage(seen, cluster, out);
   check_links(cluster, out);
-  check_disks(seen, cluster, out);
+  check_disks(cluster, out);
   check_processors(cluster, out);
   check_apps(cluster, out);
   check_placement(cluster, out);

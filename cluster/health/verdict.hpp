@@ -41,11 +41,6 @@ struct verdict {
 
 verdict diagnose(const survey& seen);
 
-/// Older releases do not report a disk that hangs, but their leaders show it. Returns the followers
-/// that were behind in `seen` and have stored nothing more by the `later` reports, with the groups.
-std::map<node_id, std::vector<std::string>> find_stalled(const survey& seen,
-                                                         const std::vector<node_report>& later);
-
 struct stop_obstacle {
   std::string group;
   node_id node;

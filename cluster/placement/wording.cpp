@@ -27,8 +27,7 @@ phrase phrase_of(rejection_code code) {
     case rejection_code::too_many_nodes:
       return {"too_many_nodes", "a cluster can have at most 25 nodes"};
     case rejection_code::too_many_groups:
-      return {"too_many_groups",
-              "a cluster can have at most 55,000 groups, and 10,000 below feature level 7"};
+      return {"too_many_groups", "a cluster can have at most 55,000 groups"};
     case rejection_code::node_in_use:
       return {"node_in_use", "GROUP still depends on NODE; drain the node first"};
     case rejection_code::still_registered:

@@ -11,7 +11,6 @@
 #include "actors/deadline.hpp"
 #include "actors/logging.hpp"
 #include "cluster/directory/app_table.hpp"
-#include "cluster/directory/level_check.hpp"
 #include "cluster/placement/planner/planner.hpp"
 #include "cluster/placement/wording.hpp"
 #include "cluster/planning/kind_rules.hpp"
@@ -74,13 +73,6 @@ result identify(const cluster_parts& node, const std::string& group) {
   node.cluster->read([&](const auto& state) { found = exact_name_in(state, group); });
   if (!found) return raft::unexpected(std::move(found).error());
   return response{raft::bytes(*std::move(found)), {}, {}};
-}
-
-/// Code ok unless the cluster needs an upgrade.
-error check_level_for_kinds(const node_facts& facts, bool is_placing = false) {
-  auto why = is_placing ? check_level(facts, codec::feature::kind_layouts, "placing a kind")
-                        : check_level(facts, codec::feature::kinds, "a kind");
-  return why.code == error_code::refused ? why : error{};
 }
 
 }  // namespace
@@ -224,13 +216,8 @@ class group_changer::changes {
       reading_.push_back(std::move(group));
     }
     if (reading_.empty()) return;
-    if (auto why = check_level_for_kinds(facts()); why.code != error_code::ok) {
-      inbox_.post([&](events& mail) { mail.read = why; });
-      return;
-    }
-    node_.cluster->catch_up([inbox = inbox_](const error& why) {
-      inbox.post([&](events& mail) { mail.read = why; });
-    });
+    node_.cluster->catch_up(
+        [inbox = inbox_](const error& why) { inbox.post([&](events& mail) { mail.read = why; }); });
   }
 
   void decide_all(const error& of_read) {
@@ -276,7 +263,6 @@ class group_changer::changes {
     const bool is_placing = change.is(catalog_action::place);
     const auto kind = is_placing ? std::string_view(group) : codec::kind_named_by(group);
     const bool is_expected = expects_kind(node_, kind);
-    const auto limit = groups_limit(*node_.groups);
     group_step step;
     node_.cluster->read([&](const placement::directory& state) {
       if (change.is(catalog_action::remove)) {
@@ -284,7 +270,7 @@ class group_changer::changes {
         step = next_removal_step(state, group, change.removing, only);
       } else {
         step = is_placing ? next_placing_step(state, group, change.asked.layout, is_expected)
-                          : next_creation_step(state, group, is_expected, limit);
+                          : next_creation_step(state, group, is_expected);
       }
     });
     change.removing = step.removing;
@@ -487,9 +473,7 @@ void group_changer::ask(const codec::catalog_request& request, std::chrono::mill
                         completion done) const {
   static const auto stopping =
       std::make_shared<const error>(error{error_code::shutting_down, "the node is stopping", {}});
-  const bool is_placing = request.action == catalog_action::place;
   auto why = check_catalog_request(request);
-  if (why.code == error_code::ok) why = check_level_for_kinds(*node_.facts, is_placing);
   if (why.code == error_code::ok && places_.use_count() > group_changes_max) {
     why = {error_code::overloaded, "a node makes at most 16,384 changes of groups at once", {}};
   }

@@ -126,7 +126,7 @@ error check_catalog_request(const codec::catalog_request& request) {
 }
 
 group_step next_creation_step(const placement::directory& state, const std::string& group,
-                              bool is_expected, std::size_t groups_limit) {
+                              bool is_expected) {
   const std::string kind(codec::kind_named_by(group));
   if (!state.is_kind(kind)) return without_kind(state, kind, is_expected);
   if (state.group_ids.contains(group)) return {group_step::action::finish};
@@ -134,7 +134,7 @@ group_step next_creation_step(const placement::directory& state, const std::stri
     return waiting_step(why_closing(state.closing.at(*id)));
   }
   const bool is_paused = state.mode == placement::placement_mode::paused;
-  if (!is_paused && state.groups.size() + state.closing.size() < groups_limit) {
+  if (!is_paused && state.groups.size() + state.closing.size() < placement::many_groups_max) {
     return {group_step::action::propose};
   }
   const auto code = is_paused ? placement::rejection_code::placement_paused

@@ -31,7 +31,7 @@ struct group_step {
 // node has added the kind, or is starting and may still do so.
 
 group_step next_creation_step(const placement::directory& state, const std::string& group,
-                              bool is_expected, std::size_t groups_limit = placement::groups_max);
+                              bool is_expected);
 
 /// `removing` is that of the previous step, or none at first. It keeps a removal that is repeated
 /// from reaching a later group of the same name. `only`, unless none, is the ID that the caller has

@@ -11,7 +11,6 @@
 #include "actors/aside.hpp"
 #include "actors/gather.hpp"
 #include "cluster/directory/cluster_directory.hpp"
-#include "cluster/directory/level_check.hpp"
 #include "cluster/placement/format/report_format.hpp"
 #include "groups/member/follower_lag.hpp"
 
@@ -166,13 +165,11 @@ void collect_reports(const node_parts& node, const neighbours& others,
   auto asked = others.others();
   // A node that is down would delay every round by the whole timeout.
   std::erase_if(asked, [](const auto& other) { return !other.is_connected; });
-  const bool has_small_moves = directory_supports(*node.groups, codec::feature::small_moves);
-  const actors::gather<report_messages> all(
-      [done = std::move(done), has_small_moves](report_messages messages) {
-        auto merged = merge_reports(std::move(messages));
-        if (has_small_moves) merged.small_bytes = small_group_bytes;
-        done(std::move(merged));
-      });
+  const actors::gather<report_messages> all([done = std::move(done)](report_messages messages) {
+    auto merged = merge_reports(std::move(messages));
+    merged.small_bytes = small_group_bytes;
+    done(std::move(merged));
+  });
   const auto add_from = [&all](raft::node_id from) {
     return [all, from](const result& replied) {
       if (!replied) return;

@@ -11,7 +11,6 @@
 #include "actors/logging.hpp"
 #include "actors/recent_events.hpp"
 #include "cluster/directory/cluster_directory.hpp"
-#include "cluster/directory/level_check.hpp"
 #include "cluster/placement/planner/app_plan.hpp"
 #include "cluster/placement/planner/planner.hpp"
 #include "cluster/placement/wording.hpp"
@@ -229,7 +228,7 @@ class planner {
         placement::place_new_groups(*state, lead_->reports.value_or(placement::cluster_reports{}),
                                     app, app.shard_count, node_.cluster->now_ms());
     if (!voters) return placement::describe(placement::wait{voters.error(), {}, {}});
-    if (state->groups.size() + app.shard_count > groups_limit(*node_.groups)) {
+    if (state->groups.size() + app.shard_count > placement::many_groups_max) {
       return placement::describe({placement::rejection_code::too_many_groups, {}, {}}, *state);
     }
     placement::create_app asked{app.name, app.active_version, {}};
@@ -248,10 +247,10 @@ class planner {
     const auto plan = placement::make_plan(*state, *lead_->reports, node_.cluster->now_ms());
     const auto took = clock::now() - began;
     lead_->next_plan_at = now_ + std::max(timeouts(between_plans), pause_per_planning * took);
-    lead_->has_work = !plan.health.empty() || !plan.cancellations.empty() || !plan.moves.empty() ||
-                      !plan.waits.empty() || std::ranges::any_of(state->groups, [](const auto& g) {
-                        return g.second.move.has_value();
-                      });
+    lead_->has_work =
+        !plan.health.empty() || !plan.cancellations.empty() || !plan.moves.empty() ||
+        !plan.waits.empty() ||
+        std::ranges::any_of(state->groups, [](const auto& g) { return g.second.move.has_value(); });
     for (const auto& health : plan.health) {
       propose(health, "node " + to_string(health.node) + (health.is_down ? " is down" : " is up"));
     }

@@ -4,10 +4,8 @@
 
 #include "cluster/directory/app_table.hpp"
 #include "cluster/directory/cluster_directory.hpp"
-#include "cluster/directory/level_check.hpp"
 #include "cluster/placement/planner/app_plan.hpp"
 #include "cluster/planning/worker_app_rules.hpp"
-#include "codec/feature.hpp"
 #include "codec/short_listing.hpp"
 
 namespace troupe::groups {
@@ -52,13 +50,12 @@ bool can_be_created(const placement::directory& state, const node_facts& facts,
          std::ranges::none_of(placement::plan_apps(state).problems, prevents);
 }
 
-/// Whether the directory has a quorum or is about to: all nodes are connected and support it, or
-/// there is no other group that would keep a new node unready until they are.
-bool expects_directory(const cluster_parts& node, const std::vector<group_entry_ptr>& local) {
-  constexpr auto needed = level_of(codec::feature::placement);
-  const auto& facts = *node.facts;
-  if (reachable_level(facts) >= needed) return true;
-  return facts.level_max >= needed && std::ranges::all_of(local, [](const auto& entry) {
+/// Whether the directory is founded or about to be. Data that was stored without one gets it only
+/// once every node has reported, and until then its groups must serve. A node without such groups
+/// has nothing to serve.
+bool expects_directory(const peer_table& nodes, const std::vector<group_entry_ptr>& local) {
+  return nodes.founding_of(placement::directory_group).is_founded ||
+         nodes.founding_waits_for().empty() || std::ranges::all_of(local, [](const auto& entry) {
            return entry->id() == placement::directory_group;
          });
 }
@@ -78,9 +75,7 @@ void list_missing_apps(const cluster_parts& node, const placement::directory& st
   for (const auto& app : node.apps->all()) {
     const auto* created = placement::lookup(state.apps, app->name);
     if (app->registration != 0 || (created != nullptr && created->has_workers())) continue;
-    const bool has_level =
-        !app->is_kind() || supports(reachable_level(*node.facts), codec::feature::kinds);
-    if (created == nullptr && is_directory_expected && has_level &&
+    if (created == nullptr && is_directory_expected &&
         can_be_created(state, *node.facts, app->name)) {
       missing.push_back(app->name + ": waits to be created");
     } else if (created != nullptr && app->is_kind() != created->is_kind()) {
@@ -122,7 +117,8 @@ readiness_scope scope_of_readiness(const cluster_parts& node,
     list_missing_shards(node, state, scope.missing);
     // Only now, so that a shard that starts meanwhile is in one of the two lists.
     scope.replicas = node.groups->all();
-    list_missing_apps(node, state, expects_directory(node, scope.replicas), scope.missing);
+    list_missing_apps(node, state, expects_directory(*node.facts->nodes, scope.replicas),
+                      scope.missing);
     std::erase_if(scope.replicas, [&](const group_entry_ptr& entry) {
       // Until placement is enabled, no group depends on the directory's quorum.
       if (entry->id() == placement::directory_group) {

@@ -129,7 +129,6 @@ TEST_CASE("a backup without a leader warns unless a majority of the logs has not
   for (const auto& [replicas, best, warning] :
        {row{{replica(1, 5, 5), replica(2, 7, 7)}, 1, ""},
         row{{replica(1, 5, 5)}, 0, "too few of its replicas"},
-        row{{{1, 5}, {2, 4}}, 0, "too few of its replicas"},  // nodes of an earlier release
         row{{replica(1, 5, 8), replica(2, 5, 6)}, 0, "log entries 6 to 8"},
         row{{replica(1, 9, 9), replica(2, 9, 9), wrong}, 0, ""},
         row{{wrong}, 0, "its replicas differ"}}) {
@@ -199,13 +198,6 @@ TEST_CASE("a rescue begins with the directory, and then takes each group by its 
   CHECK(due_in(step) == names{"kv on 2", exact("tenant:a", 8) + " on 2",
                               exact("tenant:a", 9) + " on 1", exact("tenant:new", 7) + " on 1"});
   CHECK(step.needs.lost == node_set{node_id{3}, node_id{4}, node_id{5}});
-}
-
-TEST_CASE("replicas are compared by name if a node reports no IDs") {
-  survivors facts;
-  facts.healthy().add(node_id{1}, survivors().with(exact("tenant:a", 9), 1, 2).replicas);
-  facts.add(node_id{2}, survivors().with("tenant:a", 2, 6).replicas);
-  CHECK(due_in(next_rescue_step(facts, {}, {})) == names{"tenant:a on 2"});
 }
 
 TEST_CASE("the trouble of a kind's group stops only its own rescue, and any other stops all") {

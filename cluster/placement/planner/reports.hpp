@@ -34,7 +34,7 @@ struct cluster_reports {
   std::unordered_map<group_id, group_report> groups;
   /// How far a group's size may be off. Added to every size, so that noise moves no small shard.
   std::uint64_t size_error_bytes = 0;
-  /// A kind's group below this size is small; see move_limits.hpp. Zero below feature level 7.
+  /// A kind's group below this size is small; see move_limits.hpp.
   std::uint64_t small_bytes = 0;
 };
 

@@ -26,7 +26,7 @@ std::vector<node_id> ids(std::initializer_list<std::uint64_t> numbers) {
   return list;
 }
 
-/// Node 1 leads nodes 1, 2 and 3 at level 2. Its state was left by generation 10.
+/// Node 1 leads nodes 1, 2 and 3. Its state was left by generation 10.
 struct reconciled_group : scripted_group {
   groups::replica_waker waker;
 
@@ -55,11 +55,8 @@ struct reconciled_group : scripted_group {
     waker.start(*t.system, node);
     start();
     term = lead();
-    // Another group has the level, and no node is connected.
-    node.facts->nodes->agreed(codec::group_level::level_2);
-    node.link_changes->look_again();
     run_for(200ms);
-    REQUIRE(status().level == codec::group_level::level_2);
+    REQUIRE(status().level == codec::oldest_live_level);
   }
 
   void desire(std::vector<node_id> voters, std::uint64_t generation, bool is_converged = false) {

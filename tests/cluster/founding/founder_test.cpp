@@ -49,9 +49,10 @@ class founders {
     for (const auto id : all) start(id, all);
     exchange(all);
   }
-  void set_anchor(const ids& on, const ids& members, std::uint64_t index, bool entries = false) {
+  void set_anchor(const ids& on, const ids& members, std::uint64_t index) {
     for (const auto id : on) {
-      inputs[id].anchor = {voters(members), raft::log_index{index}, entries, id == on.front()};
+      inputs[id].anchor = {
+          .peers = voters(members), .index = raft::log_index{index}, .leads = id == on.front()};
     }
   }
   codec::founding_state step(std::uint64_t id) {
@@ -64,7 +65,7 @@ class founders {
   }
   void exchange(const ids& among, int rounds = 5) {
     for (int round = 0; round < rounds; ++round) {
-      for (const auto id : among) step(id);
+      for (const auto id : among) at(id).committed(step(id));
       for (const auto from : among) {
         for (const auto to : among) {
           if (from != to) send(from, to);
@@ -231,25 +232,23 @@ TEST_CASE("an initial group does not count for readiness while a peer runs witho
 TEST_CASE("a founding that a removed node may have completed is carried over") {
   founders c;
   c.found_cluster({1, 2, 3});
-  c.set_anchor({1, 2, 3}, {1, 2, 3}, 5);
-  for (const auto id : ids{1, 2, 3}) c.at(id).registered(added);
-  c.exchange({1, 2, 3}, 2);
-  c.step(1);
-  REQUIRE(c.initial(1, added) == voters({1, 2, 3}));
-  REQUIRE(c.initial(2, added) == voters({}));
-  const bool uses_entries = GENERATE(false, true);
-  c.set_anchor({2, 3}, {2, 3}, 8, uses_entries);
-  c.step(3);
-  c.send(3, 2);
-  c.at(2).committed(c.step(2));
+  // Node 3 has stored a confirmation, from before the anchor's leader decided by an entry.
+  auto stored = groups::durable_part(c.at(3).state());
+  const auto all = stored.groups.at(first).founded.value().members;
+  stored.groups[added].confirmed = codec::confirmation{
+      {1, first, raft::log_index{5}, false, groups::initial_members_of(voters({1, 2, 3}))},
+      {all, 1, true}};
+  c.start(3, {1, 2, 3}, stored);
+  for (const auto id : ids{2, 3}) c.at(id).registered(added);
+  c.set_anchor({2, 3}, {2, 3}, 8);
   c.exchange({2, 3});
   CHECK(c.initial(3, added) == voters({1, 2, 3}));
 }
 
-TEST_CASE("at level 2 the anchor's leader founds a group while a minority is down") {
+TEST_CASE("the anchor's leader founds a group while a minority is down") {
   founders c;
   c.found_cluster({1, 2, 3});
-  c.set_anchor({1, 2}, {1, 2, 3}, 5, true);
+  c.set_anchor({1, 2}, {1, 2, 3}, 5);
   for (const auto id : ids{1, 2}) c.at(id).registered(added);
   c.exchange({1, 2});
   CHECK(c.step(1).groups.empty());
@@ -306,18 +305,16 @@ TEST_CASE("a new cluster founds the directory with its first groups, unless a no
   CHECK(c.initial(1, the_directory) == (is_skipped ? voters({}) : voters({1, 2, 3})));
 }
 
-TEST_CASE("an existing cluster founds the directory only at level 2, and makes it the anchor") {
+TEST_CASE("an existing cluster founds the directory by an entry, and makes it the anchor") {
   founders c;
   c.found_cluster({1, 2, 3});
-  c.set_anchor({1, 2, 3}, {1, 2, 3}, 5);
   for (const auto id : ids{1, 2, 3}) c.at(id).registered(the_directory);
   c.exchange({1, 2, 3});
   CHECK_FALSE(groups::durable_part(c.at(1).state()).groups.contains(the_directory));
 
-  c.set_anchor({1, 2}, {1, 2, 3}, 5, true);
+  c.set_anchor({1, 2}, {1, 2, 3}, 5);
   c.at(1).unreachable(node_id{3});
   c.exchange({1, 2});
-  c.at(1).committed(c.step(1));
   CHECK(c.initial(1, the_directory) == voters({1, 2, 3}));
   CHECK(c.at(1).anchor() == the_directory);
   CHECK(c.at(1).oldest() == first);
@@ -369,18 +366,6 @@ TEST_CASE("replicas of an earlier release differ only if their lineages do") {
   CHECK_FALSE(groups::are_different_foundings(a, b));
   b.lineage = 6;
   CHECK(groups::are_different_foundings(a, b));
-}
-
-TEST_CASE("with a node of an earlier release, the first election needs every voter") {
-  founders c;
-  c.start(2, {1, 2});
-  c.start(1, {1, 2});
-  c.at(1).receive_legacy(node_id{2}, nodes_of({2}), {first});
-  c.step(1);
-  CHECK(c.initial(1) == voters({}));
-  c.at(1).receive_legacy(node_id{2}, nodes_of({1, 2}), {first});
-  c.step(1);
-  CHECK(c.at(1).start_of(first) == groups::replica_start{voters({1, 2}), false, true, true});
 }
 
 }  // namespace founder_test

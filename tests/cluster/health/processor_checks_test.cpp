@@ -10,7 +10,6 @@ TEST_CASE("a handler that hangs or crashes is named, with the command that sets 
   const auto kind = GENERATE(as<std::string>{}, "stuck", "suspended");
   const auto index = GENERATE(as<std::uint64_t>{}, 7, 0);
   auto seen = placed();
-  for (auto& node : seen.nodes) node.level = 4;
   seen.nodes[1].replicas["shop:0"].problems = {
       {kind, "why in handler add of actor t/k. Advice", raft::log_index{index}, raft::term{2}}};
   const std::string entry = index == 0 ? "" : " --index 7 --term 2";

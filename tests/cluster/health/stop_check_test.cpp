@@ -133,25 +133,10 @@ TEST_CASE("a node whose report is late may have the only working replica") {
   CHECK(obstacles(seen, three) == "a no_quorum");
 }
 
-TEST_CASE("a node that has not reported counts only if it is too old to, and has the app") {
+TEST_CASE("a node that has not reported counts in no quorum") {
   auto seen = placed();
   lose_report(seen, three);
   CHECK(obstacles(seen, two) == "a unknown, b unknown, shop:0 unknown");
-  lose_report(seen, three, true);
-  CHECK(obstacles(seen, two).empty());
-  seen.placement->apps["shop"].hosts = {one, two};
-  CHECK(obstacles(seen, two) == "shop:0 no_quorum");
-}
-
-TEST_CASE("a group that an older node leads is judged by what it told the planner") {
-  auto seen = placed();
-  lose_report(seen, one, true);
-  seen.placement->source = two;
-  CHECK(obstacles(seen, two) == "a unknown, b unknown, shop:0 unknown");
-  auto& shard = seen.placement->groups["shop:0"];
-  shard.leader = one;
-  shard.peers.voters = shard.caught_up = shard.voters;
-  CHECK(obstacles(seen, two) == "a unknown, b unknown");
 }
 
 TEST_CASE("a group without a leader is an obstacle, unless no program runs it and it is ignored") {

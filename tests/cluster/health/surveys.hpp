@@ -81,9 +81,9 @@ inline void cut(survey& seen, node_id a, node_id b) {
   }
 }
 
-inline void lose_report(survey& seen, node_id id, bool is_older_release = false) {
+inline void lose_report(survey& seen, node_id id) {
   std::erase_if(seen.nodes, [id](const auto& node) { return node.id == id; });
-  seen.missing[id] = {"no response", is_older_release};
+  seen.missing[id] = "no response";
 }
 
 inline void kill(survey& seen, node_id id) {

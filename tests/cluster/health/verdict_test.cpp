@@ -8,7 +8,7 @@ namespace troupe::health::testing {
 
 using Catch::Contains;
 
-TEST_CASE("a healthy cluster has no finding, even if an older node omits its machine") {
+TEST_CASE("a healthy cluster has no finding, even if the metrics of a node are missing") {
   auto seen = GENERATE(healthy(), placed());
   seen.nodes[1].machine = {};
   CHECK(lines_of(seen).empty());
@@ -65,10 +65,6 @@ TEST_CASE("unfinished changes are found") {
     seen.nodes[1].commit = "abc";
     CHECK_THAT(only_finding(seen), Contains("1.0 (abc) on node 2"));
     CHECK(diagnose(seen).findings[0].kind.is_notice);
-  }
-  SECTION("a node that is too old to report") {
-    lose_report(seen, two, true);
-    CHECK_THAT(lines_of(seen), Contains("an older release on node 2"));
   }
 }
 
@@ -253,12 +249,6 @@ TEST_CASE("a member is not judged by its former process at another address") {
   CHECK_FALSE(check_stop(seen, three)->obstacles.empty());
 }
 
-TEST_CASE("an older node's advice to discard data is not repeated") {
-  auto seen = healthy();
-  seen.nodes[0].conflicts = {"node 1 has the data of another cluster: start it with an empty one"};
-  CHECK_THAT(only_finding(seen), Contains("another cluster") && !Contains("empty"));
-}
-
 TEST_CASE("a command quotes what a shell would interpret") {
   CHECK(command_of({action::add_member, two, {}, "[::1]:7; it's"}) ==
         R"(troupectl member add 2 '[::1]:7; it'\''s' --promote)");
@@ -290,8 +280,8 @@ TEST_CASE("a setting is compared between the nodes that report it") {
   }
   SECTION("a level-max that the cluster has passed is only a notice") {
     for (auto& node : seen.nodes) {
-      node.level = 2;
-      node.settings["level-max"] = node.id == one ? "1" : "2";
+      node.level = 8;
+      node.settings["level-max"] = node.id == one ? "7" : "8";
     }
     CHECK_THAT(only_finding(seen), Contains("level_max: --level-max on node 1 is below"));
     CHECK_THAT(only_finding(seen), Contains("ends when the node next restarts"));

@@ -195,7 +195,7 @@ std::string cluster::describe() const {
     }
     text += '\n';
   }
-  return text + (uses_entries_ ? "level 2\n" : has_cluster_ids_ ? "level 1\n" : "level 0\n");
+  return text;
 }
 
 }  // namespace troupe::simulation::operations

@@ -126,8 +126,6 @@ class cluster {
 
   trace& story_;
   std::uint64_t numbers_ = 0;  ///< the last that was used for storage IDs and entries
-  bool uses_entries_;          ///< level 2
-  bool has_cluster_ids_;       ///< level 1 or 2
   std::uint32_t write_interval_ticks_;
   std::uint32_t quiesce_after_ticks_;
   std::vector<std::vector<link>> links_;

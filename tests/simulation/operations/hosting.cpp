@@ -19,8 +19,6 @@ bool propose(raft::core& core, raft::entry_type type, raft::bytes data) {
 cluster::cluster(std::uint64_t seed, trace& story)
     : random(seed),
       story_(story),
-      uses_entries_(random.one_in(2)),
-      has_cluster_ids_(uses_entries_ || random.one_in(2)),
       write_interval_ticks_(random.one_in(2) ? 6 : 40),
       quiesce_after_ticks_(random.one_in(2) ? 6 : 0) {
   const auto nodes = random.one_in(2) ? 3 : random.between(4, 5);
@@ -142,8 +140,7 @@ void cluster::run_replica(machine& m, std::uint32_t group) {
   auto& stored = m.disk.replicas.at(group);
   core.tick(1);
   if (core.soft().role == raft::role::leader) {
-    if (has_cluster_ids_ && stored.cluster_id == 0 &&
-        r.proposed_cluster_id_in != core.soft().term &&
+    if (stored.cluster_id == 0 && r.proposed_cluster_id_in != core.soft().term &&
         propose(core, raft::entry_type::level, unique_data())) {
       r.proposed_cluster_id_in = core.soft().term;
     }
@@ -248,7 +245,6 @@ groups::founding_inputs cluster::founding_inputs_of(const machine& m) const {
     if (r.caught_up_at && stored.applied >= *r.caught_up_at) {
       in.anchor = {.peers = stored.applied_peers,
                    .index = stored.applied_peers_index,
-                   .uses_entries = uses_entries_,
                    .leads = r.core->soft().role == raft::role::leader};
     }
   }
