@@ -5,7 +5,6 @@
 #include "groups/cluster_view.hpp"
 #include "processors/configuration.hpp"
 #include "processors/configuration/account_messages.hpp"
-#include "processors/configuration/name_listing.hpp"
 
 namespace troupe::http {
 
@@ -44,7 +43,7 @@ void account_barrier::start() {
   namespace auth = processors::auth;
   // The local replica serves it, once it has applied the leader's commit index.
   view->group(std::string(processors::configuration::group_name))
-      .query(raft::bytes(processors::encode_listing(auth::query_users, auth::list_users{{}, 1})),
+      .query(raft::bytes(auth::encode(auth::list_users{{}, 1})),
              {barrier_timeout, consistency::linearizable},
              [self = shared_from_this()](const result& r) { self->finish(r.has_value()); });
 }

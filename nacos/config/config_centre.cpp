@@ -4,7 +4,6 @@
 #include <random>
 
 #include "actors/system_clock.hpp"
-#include "codec/feature.hpp"
 #include "http/dialect/nacos_texts.hpp"
 #include "processors/configuration.hpp"
 
@@ -99,18 +98,6 @@ void config_centre::when_agreed(const caller& by, std::function<void()> then) {
 void config_centre::after_barrier(const exchange_ptr& call, read_barrier::continuation then) const {
   if (std::chrono::steady_clock::now() < leaderless_until_.load()) return then(false, {});
   barrier_.await(call, std::move(then));
-}
-
-void config_centre::when_level_known(const exchange_ptr& call,
-                                     std::function<void(codec::group_level)> then) {
-  const auto known = level_.load();
-  if (codec::supports(known, codec::feature::config_releases)) return then(known);
-  view_->status([self = shared_from_this(), call, then = std::move(then)](const node_status& node) {
-    for (const auto& g : node.groups) {
-      if (g.name == group_name) self->level_ = g.level;
-    }
-    call->post([then, level = self->level_.load()] { then(level); });
-  });
 }
 
 void config_centre::get(const caller& by, std::optional<consistency> wanted,

@@ -10,7 +10,6 @@
 #include <string>
 #include <utility>
 
-#include "codec/group_level.hpp"
 #include "http/wire/on_strand.hpp"
 #include "http/wire/server_options.hpp"
 #include "nacos/config/config_polls.hpp"
@@ -47,10 +46,6 @@ class config_centre : public std::enable_shared_from_this<config_centre> {
   /// The first half of when_agreed(), with a check that concurrent reads share. If it has not
   /// passed, the caller must ask the group itself.
   void after_barrier(const exchange_ptr& call, read_barrier::continuation then) const;
-
-  /// Continues, on the connection's strand, with the level that the group has agreed on: what its
-  /// members know of commands.
-  void when_level_known(const exchange_ptr& call, std::function<void(codec::group_level)> then);
 
   /// Continues on the connection's strand with what the group answered, or answers that it failed.
   void propose(const caller& by, std::string command,
@@ -97,8 +92,7 @@ class config_centre : public std::enable_shared_from_this<config_centre> {
   std::shared_ptr<config_polls> polls_;
   read_barrier barrier_;
   catch_up catch_up_;
-  std::atomic<bool> is_current_{false};                               ///< once and for all
-  std::atomic<codec::group_level> level_{codec::group_level::level_0};  ///< never goes down
+  std::atomic<bool> is_current_{false};  ///< once and for all
   mutable std::atomic<std::chrono::steady_clock::time_point> leaderless_until_{};
   /// Starts by chance, so that a restarted node does not use an id again.
   std::atomic<std::uint64_t> next_request_;

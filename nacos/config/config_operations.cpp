@@ -4,7 +4,6 @@
 #include <string>
 #include <utility>
 
-#include "codec/feature.hpp"
 #include "http/dialect/request_guarantees.hpp"
 #include "processors/md5.hpp"
 
@@ -19,65 +18,26 @@ struct publication {
   caller by;
   std::shared_ptr<const void> storage;
   cfg::publish what;
-  cfg::audience to;
   std::string md5;
   std::string type;
-  bool must_exist = false;
 };
 using publication_ptr = std::shared_ptr<publication>;
 using publish_callback = std::function<void(bool published)>;
 
-/// The command that older nodes understand neither keeps the stored type nor creates a
-/// configuration when a digest is expected. So it also serves where the configuration must exist.
-void publish_as_before(config_centre& centre, const publication_ptr& p,
-                       const publish_callback& then) {
-  centre.propose(p->by, cfg::encode(p->what),
-                 [centre = centre.shared_from_this(), p, then](const cfg::write_reply& done) {
-                   if (done.done || !done.md5.empty() || p->must_exist) return then(done.done);
-                   // If two clients do this at once, the second is rejected and sees the first.
-                   p->what.expected_md5 = std::string_view();
-                   p->what.stamp = centre->next_stamp();
-                   centre->propose(p->by, cfg::encode(p->what),
-                                   [then](const cfg::write_reply& again) { then(again.done); });
-                 });
-}
-
-void find_type_before(config_centre& centre, const publication_ptr& p, publish_callback then) {
-  if (!p->what.type.empty()) return publish_as_before(centre, p, then);
-  centre.ask<cfg::get_reply>(
-      p->by, consistency::linearizable, cfg::encode(cfg::get{p->what.key}), cfg::decode_get_reply,
-      [centre = centre.shared_from_this(), p, then = std::move(then)](const cfg::get_reply& found) {
-        p->type = found.item ? found.item->type : cfg::type_default;
-        p->what.type = p->type;
-        publish_as_before(*centre, p, then);
-      });
-}
-
-void publish_at(codec::group_level level, config_centre& centre, const publication_ptr& p,
-                publish_callback then) {
-  if (codec::supports(level, codec::feature::config_releases)) {
-    return centre.propose(
-        p->by, cfg::encode(cfg::release{p->what, p->to}),
-        [then = std::move(then)](const cfg::write_reply& done) { then(done.done); });
-  }
-  if (p->to.kind == cfg::audience_kind::everybody) {
-    return find_type_before(centre, p, std::move(then));
-  }
-  // A gray release must never reach all clients.
-  p->by.refuse(
-      invalid("betaIps, tag: nodes of an earlier version do not support gray releases; "
-              "nothing was published"));
-}
-
-/// Continues with the group's level. If that is too low for gray releases, it is not a stale one.
-void with_release_level(config_centre& centre, const caller& by,
-                        std::function<void(codec::group_level)> then) {
-  centre.when_level_known(by.call, [centre = centre.shared_from_this(), by,
-                                    then = std::move(then)](codec::group_level level) {
-    if (codec::supports(level, codec::feature::config_releases)) return then(level);
-    centre->require(by,
-                    [centre, then](const caller& to) { centre->when_level_known(to.call, then); });
-  });
+/// Unlike a release, this command creates no configuration when a digest is expected. It does not
+/// keep the stored type, so that is read first.
+void replace_existing(config_centre& centre, const publication_ptr& p, publish_callback then) {
+  const auto propose = [centre = centre.shared_from_this(), p, then = std::move(then)] {
+    centre->propose(p->by, cfg::encode(p->what),
+                    [then](const cfg::write_reply& done) { then(done.done); });
+  };
+  if (!p->what.type.empty()) return propose();
+  centre.ask<cfg::get_reply>(p->by, consistency::linearizable, cfg::encode(cfg::get{p->what.key}),
+                             cfg::decode_get_reply, [p, propose](const cfg::get_reply& found) {
+                               p->type = found.item ? found.item->type : cfg::type_default;
+                               p->what.type = p->type;
+                               propose();
+                             });
 }
 
 /// A configuration has at most one beta release, whatever its addresses.
@@ -167,17 +127,13 @@ void publish_config(config_centre& centre, const caller& by, const publish_reque
                              ": needs an MD5, and cannot be used with betaIps or tag"));
   }
   const auto p = std::make_shared<publication>(
-      publication{by, r.storage, *what, *to, processors::md5_hex(what->content), {}, r.must_exist});
+      publication{by, r.storage, *what, processors::md5_hex(what->content), {}});
   p->what.md5 = p->md5;
   p->what.source = config_source_of(*by.call, r.user);
   p->what.stamp = centre.next_stamp();
-  if (p->must_exist) return find_type_before(centre, p, std::move(then));
-  auto publish = [centre = centre.shared_from_this(), p, then = std::move(then)](
-                     codec::group_level level) { publish_at(level, *centre, p, then); };
-  if (to->kind != cfg::audience_kind::everybody) {
-    return with_release_level(centre, by, std::move(publish));
-  }
-  centre.when_level_known(by.call, std::move(publish));
+  if (r.must_exist) return replace_existing(centre, p, std::move(then));
+  centre.propose(by, cfg::encode(cfg::release{p->what, *to}),
+                 [then = std::move(then)](const cfg::write_reply& done) { then(done.done); });
 }
 
 void describe_config(config_centre& centre, const caller& by, const publish_request& r,
@@ -220,15 +176,8 @@ void remove_config(config_centre& centre, const caller& by, const remove_request
                           [then = std::move(then)](const cfg::write_reply&) { then(); });
   }
   const auto of = r.is_beta ? any_beta : cfg::audience{cfg::audience_kind::tag, tag};
-  auto command = cfg::encode(cfg::release_remove{r.key, of, source, centre.next_stamp()});
-  with_release_level(centre, by,
-                     [centre = centre.shared_from_this(), by, then = std::move(then),
-                      command = std::move(command)](auto level) {
-                       // Older nodes do not understand this command, and have no releases to
-                       // remove.
-                       if (!codec::supports(level, codec::feature::config_releases)) return then();
-                       centre->propose(by, command, [then](const cfg::write_reply&) { then(); });
-                     });
+  centre.propose(by, cfg::encode(cfg::release_remove{r.key, of, source, centre.next_stamp()}),
+                 [then = std::move(then)](const cfg::write_reply&) { then(); });
 }
 
 void find_config(config_centre& centre, const caller& by, const read_request& r,

@@ -6,7 +6,6 @@
 #include <random>
 
 #include "actors/system_clock.hpp"
-#include "codec/feature.hpp"
 #include "nacos/naming/copies/copies_codec.hpp"
 #include "nacos/operations/naming_services.hpp"
 #include "node/node_internals.hpp"
@@ -61,11 +60,6 @@ std::shared_ptr<naming::shared_instances> shared_instances_of(
     timer->async_wait([timer, work = std::move(work)](const boost::system::error_code& failure) {
       if (!failure) work();
     });
-  };
-  // A group activates a level only when every node supports it.
-  o.supports = [groups = on->inside().groups](codec::feature wanted) {
-    const auto naming = groups->find(std::string(http::instances_group));
-    return naming && codec::supports(naming->level(), wanted);
   };
   auto shared = std::make_shared<naming::shared_instances>(shown, std::move(o));
   // A weak pointer, because `shared` holds the catalogue.

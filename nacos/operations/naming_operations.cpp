@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "codec/feature.hpp"
 #include "nacos/operations/instance_ids.hpp"
 #include "nacos/state/naming/naming_service_messages.hpp"
 
@@ -85,9 +84,6 @@ void naming_operations::register_instance(const caller& by, registration r,
 }
 
 bool naming_operations::can_skip_catch_up(const registration& r) const {
-  if (services_.shared && !services_.shared->supports(codec::feature::conditional_registrations)) {
-    return false;
-  }
   const auto& h = r.instance;
   // The group checks neither the default kind nor the reuse of an id.
   if (!r.ephemeral.has_value() || needs_generated_id(h)) return false;

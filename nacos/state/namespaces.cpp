@@ -61,29 +61,15 @@ reply namespaces::remove(const spaces::command& c, persistence::state_batch& bat
   return answer_write(true);
 }
 
-reply namespaces::query(std::string_view request, const persistence::state_view& view) const {
-  const auto q = spaces::decode_query(request);
-  if (!q) return operation_failed("Namespace", q.error().what);
-  std::vector<std::pair<std::string, std::string>> rows;  // what the reply points into
-  spaces::list_reply out;
-  stored_namespaces.each(view, {}, q->after, [&](std::string_view id, std::string_view stored) {
-    out.more = rows.size() == q->limit;
-    if (!out.more) rows.emplace_back(id, stored);
-    return !out.more;
-  });
-  for (const auto& [id, stored] : rows) {
-    const auto record = spaces::decode_record(stored);
-    if (!record)
-      return operation_failed("Namespace", "the record of " + id + " has an unknown form");
-    out.items.push_back({id, *record});
-  }
-  return reply::ok(spaces::encode(out));
+reply namespaces::query(std::string_view /*request*/,
+                        const persistence::state_view& /*view*/) const {
+  return operation_failed("Namespace", "there are no queries");
 }
 
 void namespaces::loaded(const persistence::state_view& view) {
   news_.tell_all([&](auto& observer) {
     stored_namespaces.each(view, {}, {}, [&](std::string_view id, std::string_view stored) {
-      // One that cannot be read is left out here and named by every query.
+      // One that cannot be read is left out.
       if (const auto record = spaces::decode_record(stored)) observer.put(id, *record);
       return true;
     });

@@ -24,7 +24,7 @@ class namespaces final : public configuration_part {
   reply apply(const command& entry, persistence::state_batch& batch) override;
   [[nodiscard]] reply query(std::string_view request,
                             const persistence::state_view& view) const override;
-  [[nodiscard]] bool query_may_scan(std::string_view) const override { return true; }
+  [[nodiscard]] bool query_may_scan(std::string_view) const override { return false; }
   void loaded(const persistence::state_view& view) override;
   void committed() override { news_.tell(); }
 

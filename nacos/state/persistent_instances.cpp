@@ -14,8 +14,6 @@ namespace troupe::processors {
 
 namespace {
 
-using naming::service_record;
-
 /// Verbs of the protocol that mean nothing to this group. nacos/behaviour#commands.
 constexpr std::array<std::string_view, 3> without_meaning{"VERIFY", "SNAPSHOT", "QUERY"};
 
@@ -63,53 +61,6 @@ reply answer(const naming::list_instances& q, const persistence::state_view& vie
     return operation_failed("the instances have more than " +
                             std::to_string(naming::instances_bytes_max) +
                             " bytes: ask for fewer clusters");
-  }
-  return reply::ok(naming::encode(out));
-}
-
-reply answer(const naming::get_instance& q, const persistence::state_view& view) {
-  const auto found = look_up(view, q.service);
-  if (!found.well_formed) return malformed_state();
-  auto out = head_of(found, view);
-  const auto stored = view.get(naming::instance_key(q.service, naming::client_id(q.ip, q.port)));
-  if (stored) {
-    auto instance = naming::decode_record(*stored);
-    if (!instance) return malformed_state();
-    out.instances.push_back(std::move(*instance));
-  }
-  return reply::ok(naming::encode(out));
-}
-
-reply answer(const naming::list_services& q, const persistence::state_view& view) {
-  struct row {
-    std::string key;
-    service_record record;
-  };
-  std::vector<row> rows;
-  naming::services_reply out;
-  bool readable = true;
-  const auto prefix = naming::services_prefix(q.namespace_id, q.service_group);
-  std::string from;
-  if (!q.after_name.empty()) {
-    // The least key behind it: names hold no NUL byte.
-    from = naming::service_key({q.namespace_id, q.after_group, q.after_name}) + '\0';
-  }
-  view.scan(prefix, std::max(prefix, from), [&](std::string_view key, std::string_view stored) {
-    if (rows.size() == q.limit) {
-      out.more = true;
-      return false;
-    }
-    const auto record = naming::decode_service_record(stored);
-    readable = record.has_value();
-    if (readable) rows.push_back({std::string(key), *record});
-    return readable;
-  });
-  if (!readable) return malformed_state();
-  for (const auto& r : rows) {
-    const auto s = naming::parse_service_key(r.key);
-    if (!s) return malformed_state();
-    out.services.push_back(
-        {s->service_group, s->name, r.record.instances, r.record.revision, r.record.changed_ms});
   }
   return reply::ok(naming::encode(out));
 }
@@ -189,12 +140,11 @@ reply persistent_instances::query(std::string_view request,
                                   const persistence::state_view& view) const {
   const auto decoded = naming::decode_query(request);
   if (!decoded) return operation_failed(decoded.error().what);
-  return std::visit([&](const auto& q) { return answer(q, view); }, *decoded);
+  return answer(*decoded, view);
 }
 
 bool persistent_instances::query_may_scan(std::string_view request) const {
-  const auto decoded = naming::decode_query(request);
-  return decoded && !std::holds_alternative<naming::get_instance>(*decoded);
+  return naming::decode_query(request).has_value();
 }
 
 }  // namespace troupe::processors

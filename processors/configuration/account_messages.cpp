@@ -46,7 +46,7 @@ void fields(auto& f, is<permission_command> auto& m) {
   f("role", role, as::name{role_bytes_max});
   f("resource", resource, as::name{resource_bytes_max});
   f("action", action);
-  f.require(action == "r" || action == "w" || action == "rw", invalid_action_text);
+  f.require(action == "r" || action == "w" || action == "rw", "action: is not r, w or rw");
 }
 
 void fields(auto& f, is<write_reply> auto& m) {

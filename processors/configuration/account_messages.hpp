@@ -112,7 +112,7 @@ bool is_bcrypt(std::string_view text);
 
 std::string encode(const command& c);
 std::string encode(const write_reply& r);
-[[deprecated("use account_observer instead")]] std::string encode(const list_users& q);
+std::string encode(const list_users& q);
 std::string encode(const users_reply& r);
 /// As it stands in the state. On disk.
 std::string encode_record(const user_record& r);
@@ -125,7 +125,6 @@ raft::expected<users_reply, codec::decode_error> decode_users_reply(std::string_
 raft::expected<user_record, codec::decode_error> decode_record(std::string_view bytes);
 
 // Rejections that are matched by their text, because a reply of any release has only `refused`.
-inline constexpr std::string_view invalid_action_text = "action: is not r, w or rw";
 inline constexpr std::string_view administrator_exists_text = "have admin user cannot use it";
 
 }  // namespace troupe::processors::auth

@@ -161,8 +161,7 @@ bool is_erase(std::string_view bytes) {
 error explained(error failure) {
   if (failure.code == error_code::refused && failure.message.starts_with(plain_store_start)) {
     failure.message =
-        "this request needs feature level 2, and processors::key_value itself rather than a "
-        "subclass on every node (" +
+        "this request needs processors::key_value itself rather than a subclass on every node (" +
         failure.message + ")";
   }
   return failure;

@@ -140,7 +140,7 @@ bool is_erase(std::string_view bytes);
 error explained(error failure);
 
 /// Starts the rejections of a store that has only the plain operations. explained() matches it,
-/// because earlier releases have no code for that.
+/// because a reply has no code for that.
 inline constexpr std::string_view plain_store_start = "kv: ";
 
 }  // namespace troupe::processors::kv

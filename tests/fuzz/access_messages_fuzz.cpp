@@ -45,12 +45,8 @@ void check_namespace(access_form form, std::string_view bytes) {
   switch (form) {
     case access_form::namespace_command:
       return check(bytes, spaces::decode_command, encode);
-    case access_form::namespace_query:
-      return check(bytes, spaces::decode_query, encode);
     case access_form::namespace_write_reply:
       return check(bytes, spaces::decode_write_reply, encode);
-    case access_form::namespaces_reply:
-      return check(bytes, spaces::decode_list_reply, encode);
     default:
       return check(bytes, spaces::decode_record, spaces::encode_record);
   }

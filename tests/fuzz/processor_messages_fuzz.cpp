@@ -51,15 +51,11 @@ void check_naming(processor_form form, std::string_view bytes) {
       }
       return check(bytes, naming::decode_command, encode);
     case processor_form::naming_query:
-      return check(bytes, naming::decode_query, [](const naming::query& q) {
-        return std::visit([](const auto& one) { return naming::encode(one); }, q);
-      });
+      return check(bytes, naming::decode_query, encode);
     case processor_form::naming_write_reply:
       return check(bytes, naming::decode_write_reply, encode);
     case processor_form::naming_instances_reply:
       return check(bytes, naming::decode_instances_reply, encode);
-    case processor_form::naming_services_reply:
-      return check(bytes, naming::decode_services_reply, encode);
     default:
       return check(bytes, naming::decode_record, naming::encode_record);
   }

@@ -47,13 +47,9 @@ void write_naming(const seeds& to) {
   to.add("naming_add", form::naming_command,
          encode(command{verb_add, s, false, i, true, {1'700'000'000'000, 42, node_id{2}}}));
   to.add("naming_list", form::naming_query, encode(list_instances{s, {"DEFAULT", "other"}}));
-  to.add("naming_get", form::naming_query, encode(get_instance{s, "10.0.0.1", 8080}));
-  to.add("naming_services", form::naming_query, encode(list_services{"public", "", "", "", 10}));
   to.add("naming_written", form::naming_write_reply, encode(write_reply{true, log_index{5}}));
   to.add("naming_listed", form::naming_instances_reply,
          encode(instances_reply{true, log_index{5}, 1'700, 2, {i, i}}));
-  to.add("naming_services_listed", form::naming_services_reply,
-         encode(services_reply{{{"g", "orders", 2, log_index{5}, 1'700}}, true}));
   to.add("naming_record", form::naming_record, encode_record(i));
 }
 
@@ -138,10 +134,7 @@ void write_namespaces(const seeds& to) {
   to.add("namespace_add", form::namespace_command,
          encode(command{verb_add, "dev", {"Development", "for tests"}}));
   to.add("namespace_remove", form::namespace_command, encode(command{verb_remove, "dev", {}}));
-  to.add("namespace_list", form::namespace_query, encode(list{"dev", 10}));
   to.add("namespace_written", form::namespace_write_reply, encode(write_reply{true}));
-  to.add("namespaces_listed", form::namespaces_reply,
-         encode(list_reply{{{"dev", {"Development", ""}}}, false}));
   to.add("namespace", form::namespace_record, encode_record({"Development", "for tests"}));
 }
 

@@ -6,10 +6,8 @@
 #include <random>
 #include <utility>
 
-#include "codec/feature.hpp"
 #include "nacos/grpc/requests/lock_waiters.hpp"
 #include "nacos/grpc/requests/unary_call.hpp"
-#include "nacos/operations/catch_up.hpp"
 #include "nacos/state/locks/locks.hpp"
 
 namespace troupe::grpc {
@@ -105,7 +103,6 @@ class lock_api : public std::enable_shared_from_this<lock_api> {
  public:
   lock_api(http::view_ptr view, raft::node_id node, std::function<std::uint64_t()> now_ms)
       : view_(std::move(view)),
-        catch_up_(view_, {lock_group}),
         node_(node),
         now_ms_(std::move(now_ms)),
         next_request_(std::random_device{}()) {}
@@ -114,8 +111,6 @@ class lock_api : public std::enable_shared_from_this<lock_api> {
   void notify_waiters();
 
  private:
-  void with_owned_locks(const call_ptr& call, std::function<void()> then,
-                        bool has_caught_up = false);
   void operate_plain(const call_ptr& call, const lock_request& r);
   void operate_owned(const call_ptr& call, lock_request r);
   void respond_owned(const call_ptr& call, const lock_request& r, const locks::owned_reply& said);
@@ -125,12 +120,10 @@ class lock_api : public std::enable_shared_from_this<lock_api> {
   processors::stamp next_stamp() { return {now_ms_(), next_request_++, node_}; }
 
   const http::view_ptr view_;
-  const http::catch_up catch_up_;
   const raft::node_id node_;
   const std::function<std::uint64_t()> now_ms_;
   /// Starts at a random value, so that a restarted node does not reuse an ID.
   std::atomic<std::uint64_t> next_request_;
-  std::atomic<bool> has_owned_locks_{false};
   lock_waiters waiters_;
   /// Calls of notify_waiters() since the query in flight began, including its own; 0 without one.
   std::atomic<std::uint32_t> wanted_queries_{0};
@@ -139,32 +132,7 @@ class lock_api : public std::enable_shared_from_this<lock_api> {
 void lock_api::operate(const call_ptr& call) {
   auto r = lock_request_in(call->body());
   if (!r) return call->refuse(r.error());
-  if (r->is_plain && r->action != owned_action::renew) return operate_plain(call, *r);
-  with_owned_locks(call, [self = shared_from_this(), call, r = std::move(*r)] {
-    r.is_plain ? self->operate_plain(call, r) : self->operate_owned(call, r);
-  });
-}
-
-void lock_api::with_owned_locks(const call_ptr& call, std::function<void()> then,
-                                bool has_caught_up) {
-  if (has_owned_locks_) return then();
-  view_->status([self = shared_from_this(), call, then = std::move(then),
-                 has_caught_up](const node_status& node) {
-    for (const auto& g : node.groups) {
-      if (g.name == lock_group && codec::supports(g.level, codec::feature::owned_locks)) {
-        self->has_owned_locks_ = true;
-      }
-    }
-    if (self->has_owned_locks_) return call->post(then);
-    if (!has_caught_up) {
-      return self->catch_up_.require({call}, [self, call, then](const http::caller&) {
-        self->with_owned_locks(call, then, true);
-      });
-    }
-    call->refuse(nacos_error::invalid,
-                 "RENEW and the lock types REENTRANT and NON_REENTRANT need feature level 2; "
-                 "upgrade all nodes");
-  });
+  r->is_plain ? operate_plain(call, *r) : operate_owned(call, std::move(*r));
 }
 
 /// Clients poll for a plain lock, so it has no queue.

@@ -49,7 +49,7 @@ const owner_records::record* copies::visited(const instance_name& name, bool der
     auto* r = copy.records.find(name.service, name.address);
     if (!r || !r->instance || r->is_withdrawn) continue;
     // A connection's instance stays, but may hide an earlier one of a heartbeat client.
-    if (deregisters && (r->beats || has_ordered_sync_)) {
+    if (deregisters) {
       visits_[owner].insert({name, true, r->registered_us});
       urgent_.insert(owner);
     }
@@ -192,7 +192,7 @@ std::vector<raft::node_id> copies::due() const {
 copies::sent_request copies::ask(raft::node_id node) {
   sent_request sent{node, {}};
   auto& q = sent.question;
-  q.is_ordered = has_ordered_sync_;
+  q.is_ordered = true;
   q.is_immediate = rounds_.is_due(node);
   q.from = options_.self;
   q.time_ms = time_.at(steady_ms_);

@@ -58,9 +58,6 @@ class copies {
   [[nodiscard]] const cluster_time& time() const { return time_; }
   /// The highest timestamp of any registration that another node has reported.
   [[nodiscard]] std::uint64_t latest_registered_us() const { return latest_registered_us_; }
-  /// All nodes read requests of feature level 5 from now on.
-  void enable_ordered_sync() { has_ordered_sync_ = true; }
-  [[nodiscard]] bool has_ordered_sync() const { return has_ordered_sync_; }
 
   // ---- clients of this node
   /// Registers or changes an instance that this node owns.
@@ -71,7 +68,7 @@ class copies {
   /// A client contacted this node about another node's instance; the owner is notified. Returns the
   /// record, or null if there is none whose client sends heartbeats.
   const owner_records::record* visited(const instance_name& name, bool deregisters);
-  /// Sends a deregistration to a peer whose registrations this node may have missed. Level 5.
+  /// Sends a deregistration to a peer whose registrations this node may have missed.
   void withdraw_at(raft::node_id node, const instance_name& name, std::uint64_t until_us);
   /// True if another node has this instance, or has not confirmed its removal yet.
   [[nodiscard]] bool is_elsewhere(const instance_name& name) const;
@@ -106,7 +103,7 @@ class copies {
 
   // ---- peers
   void set_peers(const std::vector<raft::node_id>& others);
-  /// Starts a round that fetches all changes of the peers and delivers all visits. Level 5.
+  /// Starts a round that fetches all changes of the peers and delivers all visits.
   sync_rounds::ticket begin_round() { return rounds_.begin(now_ms_); }
   [[nodiscard]] std::optional<sync_rounds::outcome> outcome_of(const sync_rounds::ticket& t) const {
     return rounds_.outcome_of(t, now_ms_);
@@ -181,7 +178,6 @@ class copies {
   bool has_caught_up_ = false;
   bool leaving_ = false;
   bool ready_ = false;
-  bool has_ordered_sync_ = false;
   std::uint64_t latest_registered_us_ = 0;
 
   owner_records own_;

@@ -42,12 +42,9 @@ void write(payload_writer& w, const instance_name& n) {
   w.text(n.address);
 }
 
-void write(payload_writer& w, const owner_status& h, bool is_long) {
+void write(payload_writer& w, const owner_status& h) {
   write(w, h.who);
-  // The short form marks a remembered owner by an age of at least silent_after_ms.
-  const auto at_least_ms = !is_long && h.remembered != 0 ? silent_after_ms : 0;
-  w.integer(std::max(h.before_ms, at_least_ms)).boolean(h.leaving);
-  if (is_long) w.integer(h.remembered);
+  w.integer(h.before_ms).boolean(h.leaving).integer(h.remembered);
 }
 
 void write(payload_writer& w, const host& h) {
@@ -68,28 +65,12 @@ void write(payload_writer& w, const copied_instance& c) {
   }
 }
 
-void write(payload_writer& w, const owner_update& n, bool is_long) {
-  w.array(is_long ? 11 : 10);
-  write(w, n.of, is_long);
+void write(payload_writer& w, const owner_update& n) {
+  w.array(11);
+  write(w, n.of);
   w.boolean(n.from_start).integer(n.after).integer(n.revision).boolean(n.complete).integer(n.count);
   w.array(size_of(n.changes));
   for (const auto& c : n.changes) write(w, c);
-}
-
-std::string answer_bytes(const sync_response& a, bool is_long) {
-  payload_writer w(copies_version, payload_kind::reply, is_long ? 11 : 9);
-  w.integer(is_long ? operation_long_sync : operation_sync);
-  write(w, a.from, is_long);
-  w.integer(a.time_ms).boolean(a.ready);
-  if (is_long) w.integer(a.awake_ms);
-  w.array(size_of(a.known_owners));
-  for (const auto& h : a.known_owners) {
-    w.array(is_long ? 5 : 4);
-    write(w, h, is_long);
-  }
-  w.array(size_of(a.updates));
-  for (const auto& n : a.updates) write(w, n, is_long);
-  return std::move(w).take();
 }
 
 // ---- reading ------------------------------------------------------------------------------------
@@ -108,12 +89,12 @@ instance_name read_instance_name(payload_reader& r) {
   return n;
 }
 
-owner_status read_status(payload_reader& r, bool is_long) {
+owner_status read_status(payload_reader& r) {
   owner_status h;
   h.who = read_owner(r);
   h.before_ms = r.integer("before");
   h.leaving = r.boolean("leaving");
-  h.remembered = is_long ? r.integer("remembered") : std::uint64_t{h.before_ms >= silent_after_ms};
+  h.remembered = r.integer("remembered");
   return h;
 }
 
@@ -155,10 +136,10 @@ copied_instance read_copied(payload_reader& r) {
   return c;
 }
 
-owner_update read_update(payload_reader& r, bool is_long) {
-  r.tuple("update", is_long ? 11 : 10);
+owner_update read_update(payload_reader& r) {
+  r.tuple("update", 11);
   owner_update n;
-  n.of = read_status(r, is_long);
+  n.of = read_status(r);
   n.from_start = r.boolean("from start");
   n.after = r.integer("after");
   n.revision = r.integer("revision");
@@ -223,37 +204,42 @@ raft::expected<sync_request, codec::decode_error> decode_question(std::string_vi
 }
 
 std::string encode(const sync_response& a) {
-  return answer_bytes(a, true);
-}
-
-std::string encode_short(const sync_response& a) {
-  return answer_bytes(a, false);
+  payload_writer w(copies_version, payload_kind::reply, 11);
+  w.integer(operation_long_sync);
+  write(w, a.from);
+  w.integer(a.time_ms).boolean(a.ready).integer(a.awake_ms);
+  w.array(size_of(a.known_owners));
+  for (const auto& h : a.known_owners) {
+    w.array(5);
+    write(w, h);
+  }
+  w.array(size_of(a.updates));
+  for (const auto& n : a.updates) write(w, n);
+  return std::move(w).take();
 }
 
 raft::expected<sync_response, codec::decode_error> decode_answer(std::string_view bytes) {
   payload_reader r(bytes, copies_version, payload_kind::reply, fields_max);
-  const auto operation = r.integer("operation");
-  const bool is_long = operation == operation_long_sync;
-  if (!is_long && operation != operation_sync) r.fail("operation: is unknown");
+  r.expect(operation_long_sync);
   sync_response a;
-  a.from = read_status(r, is_long);
+  a.from = read_status(r);
   a.time_ms = r.integer("time", state::proposer_ms_max);
   a.ready = r.boolean("ready");
-  if (is_long) a.awake_ms = r.integer("awake", state::proposer_ms_max);
+  a.awake_ms = r.integer("awake", state::proposer_ms_max);
   const auto heard = r.array("known owners", owners_max);
   for (std::size_t i = 0; i < heard && r.ok(); ++i) {
-    r.tuple("owner", is_long ? 5 : 4);
-    a.known_owners.push_back(read_status(r, is_long));
+    r.tuple("owner", 5);
+    a.known_owners.push_back(read_status(r));
   }
   const auto count = r.array("updates", owners_max);
-  for (std::size_t i = 0; i < count && r.ok(); ++i) a.updates.push_back(read_update(r, is_long));
+  for (std::size_t i = 0; i < count && r.ok(); ++i) a.updates.push_back(read_update(r));
   return r.finish(std::move(a));
 }
 
 std::string encode(const saved_copies& s) {
   payload_writer w(copies_version, payload_kind::record, 4);
   w.integer(operation_sync).integer(s.wall_ms).integer(s.time_ms).array(size_of(s.updates));
-  for (const auto& n : s.updates) write(w, n, true);
+  for (const auto& n : s.updates) write(w, n);
   return std::move(w).take();
 }
 
@@ -265,7 +251,7 @@ raft::expected<saved_copies, codec::decode_error> decode_saved(std::string_view 
   s.wall_ms = r.integer("wall", state::proposer_ms_max);
   s.time_ms = r.integer("time", state::proposer_ms_max);
   const auto count = r.array("updates", bytes.size());
-  for (std::size_t i = 0; i < count && r.ok(); ++i) s.updates.push_back(read_update(r, true));
+  for (std::size_t i = 0; i < count && r.ok(); ++i) s.updates.push_back(read_update(r));
   return r.finish(std::move(s));
 }
 

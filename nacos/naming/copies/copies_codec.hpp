@@ -15,11 +15,9 @@ namespace troupe::naming {
 inline constexpr std::string_view copies_part = "#ephemeral";
 
 /// In a request's `has`, this entry means that the sender can read responses with `remembered` and
-/// `awake_ms`. Older nodes treat it as an unknown owner.
+/// `awake_ms`. Every request has it, because a node of 0.6.0 would leave them out.
 inline const copy_position reads_long_answers{{}, 2, false};
 
-/// The response for a node that did not send reads_long_answers.
-std::string encode_short(const sync_response& a);
 std::string encode(const sync_request& q);
 std::string encode(const sync_response& a);
 std::string encode(const saved_copies& s);

@@ -52,7 +52,7 @@ struct copy_position {
 struct visit {
   instance_name name;
   bool deregisters = false;  ///< otherwise it sent a heartbeat
-  /// A deregistration spares a registration with a later timestamp. Sent from feature level 5.
+  /// A deregistration spares a registration with a later timestamp.
   std::uint64_t until_us = UINT64_MAX;
   friend auto operator<=>(const visit&, const visit&) = default;
 };
@@ -63,7 +63,9 @@ struct sync_request {
   /// Positions for the receiver, and for owners that the sender cannot reach itself.
   std::vector<copy_position> has;
   std::vector<visit> visits;
-  bool is_ordered = false;    ///< selects the form that has `is_immediate` and visit::until_us
+  /// Selects the form that has `is_immediate` and visit::until_us. A node of 0.6.0 sends the other
+  /// just after its start.
+  bool is_ordered = false;
   bool is_immediate = false;  ///< the response must not wait for a change
 };
 

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "actors/logging.hpp"
-#include "codec/feature.hpp"
 #include "nacos/naming/copies/copies_codec.hpp"
 
 namespace troupe::naming {
@@ -66,31 +65,6 @@ void shared_instances::review() {
   for (const auto& name : copies_.next_names(reviewed_at_once)) show(name);
 }
 
-void shared_instances::publish_withheld() {
-  if (withheld_.empty()) return;
-  if (!options_.supports(codec::feature::shared_addresses)) {
-    if (std::exchange(has_warned_of_level_, true)) return;
-    actors::log_warning(
-        "service {} has several instances at one address, which needs feature level 2; only the "
-        "last is listed until all nodes are upgraded",
-        withheld_.begin()->first.service.grouped());
-    return;
-  }
-  for (std::size_t i = 0; i < reviewed_at_once && !withheld_.empty(); ++i) {
-    const auto first = withheld_.extract(withheld_.begin());
-    auto& r = first.mapped();
-    copies_.publish(first.key(), std::move(r.instance), r.registered_us, r.beats);
-    show(first.key());
-    ++changes_;
-  }
-}
-
-void shared_instances::update_level() {
-  if (!copies_.has_ordered_sync() && options_.supports(codec::feature::ordered_sync)) {
-    copies_.enable_ordered_sync();
-  }
-}
-
 void shared_instances::warn_about_clocks() {
   const auto behind = behind_ms();
   if (behind < warned_ms_ + lead_ms_max) return;
@@ -108,13 +82,6 @@ std::optional<ephemeral_refusal> shared_instances::put_ephemeral(const service_k
   const auto client = r.instance->client();
   const auto name = name_of(key, client);
   auto lock = at_this_moment();
-  if (r.instance->ordinal != 0) {
-    if (!options_.supports(codec::feature::shared_addresses)) {
-      withheld_.insert_or_assign(name, std::move(r));
-      return std::nullopt;
-    }
-    withheld_.erase(name);
-  }
   const auto refused = catalogue_->refusal_of(key, client);
   if (refused) {
     copies_.withdraw(name);
@@ -130,8 +97,7 @@ std::optional<ephemeral_refusal> shared_instances::put_ephemeral(const service_k
 bool shared_instances::erase_ephemeral(const service_key& key, std::string_view client) {
   const auto name = name_of(key, client);
   auto lock = at_this_moment();
-  const bool was_withheld = withheld_.erase(name) != 0;
-  if (!copies_.withdraw(name)) return was_withheld;
+  if (!copies_.withdraw(name)) return false;
   show(name);
   ++changes_;
   schedule_flush(std::move(lock));
@@ -200,11 +166,6 @@ void shared_instances::leave() {
 
 void shared_instances::await_round(round_callback done) {
   auto lock = at_this_moment();
-  update_level();
-  if (!copies_.has_ordered_sync()) {
-    lock.unlock();
-    return done({});
-  }
   if (has_stopped_ || rounds_.size() >= rounds_max) {
     lock.unlock();
     return done({options_.others(), false});
@@ -288,12 +249,7 @@ void shared_instances::answer(const raft::bytes& question, completion done) {
   if (!q) {
     return done(raft::unexpected(error{error_code::invalid_argument, q.error().what, {}}));
   }
-  if (std::erase(q->has, reads_long_answers) == 0) {
-    done = [to = std::move(done)](const result& r) {
-      const auto a = decode_answer(r->data.view());
-      to(a ? result(response{raft::bytes(encode_short(*a)), {}, {}}) : r);
-    };
-  }
+  std::erase(q->has, reads_long_answers);
   // Outside the lock, because the callback calls back into this object.
   if (visited_) {
     for (const auto& v : q->visits) visited_(v);
@@ -364,11 +320,9 @@ void shared_instances::tick() {
   const auto others = options_.others();
   auto lock = at_this_moment();
   copies_.set_peers(others);
-  update_level();
   copies_.expire();
   show_changed();
   review();
-  publish_withheld();
   warn_about_clocks();
   for (int i = 0; i < start_steps_at_once && copies_.catch_up(); ++i) show_changed();
   if (copies_.has_caught_up()) catalogue_->copies_loaded();

@@ -21,7 +21,6 @@
 #include <vector>
 
 #include "actors/result.hpp"
-#include "codec/feature.hpp"
 #include "nacos/naming/catalogue.hpp"
 #include "nacos/naming/copies/copies.hpp"
 #include "nacos/naming/ephemeral_display.hpp"
@@ -40,8 +39,6 @@ struct shared_instances_options {
   /// Runs `work` after `delay_ms`, and never inside this call. With 0, it runs behind the requests
   /// that have already arrived.
   std::function<void(std::uint64_t delay_ms, std::function<void()> work)> after;
-  /// Whether the instance group has a feature, and so all nodes support it.
-  std::function<bool(codec::feature)> supports = [](codec::feature) { return true; };
 };
 
 class shared_instances final : public ephemeral_display,
@@ -51,10 +48,8 @@ class shared_instances final : public ephemeral_display,
 
   shared_instances(std::shared_ptr<catalogue> shown, shared_instances_options o);
 
-  [[nodiscard]] bool supports(codec::feature wanted) const { return options_.supports(wanted); }
-
   // ---- requests that depend on other nodes' instances. nacos/behaviour#order-of-requests.
-  // Callbacks run on any thread, possibly inside the call. Below level 5 nothing waits.
+  // Callbacks run on any thread, possibly inside the call.
   /// Calls `done` once the catalogue has all that the reachable peers had acknowledged before this
   /// call, or with false if one of them is too slow.
   void catch_up(std::function<void(bool is_complete)> done);
@@ -124,8 +119,6 @@ class shared_instances final : public ephemeral_display,
   void show(const instance_name& name);
   void show_changed();
   void review();
-  void publish_withheld();
-  void update_level();
   void warn_about_clocks();
   [[nodiscard]] ready_answers answers(bool all);
   void ask_due(std::unique_lock<std::mutex> lock);
@@ -149,12 +142,8 @@ class shared_instances final : public ephemeral_display,
   mutable copies copies_;     ///< mutable because reads advance its time
   std::map<raft::node_id, waiting> waiting_;
   std::deque<std::pair<sync_rounds::ticket, round_callback>> rounds_;  ///< oldest first
-  /// Instances with an ordinal, until the cluster has the level for them. Older nodes would confuse
-  /// them with the other instance at their address. Bounded by the instances of this node.
-  std::map<instance_name, ephemeral_registration> withheld_;
   bool is_flush_scheduled_ = false;
   bool has_stopped_ = false;
-  bool has_warned_of_level_ = false;
   std::uint64_t warned_ms_ = 0;  ///< the clock difference that was last logged
 };
 

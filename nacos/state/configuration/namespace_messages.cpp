@@ -1,24 +1,20 @@
 #include "nacos/state/configuration/namespace_messages.hpp"
 
 #include "processors/configuration/configuration_part.hpp"
-#include "processors/configuration/name_listing.hpp"
 #include "processors/payload.hpp"
 
 namespace troupe::processors::spaces {
 
 namespace {
 
-constexpr std::size_t reply_fields_max = 8 * list_limit_max;
-
 /// Of replies and records: on the wire and on disk, never renumber.
-enum class operation : std::uint8_t { write = 1, list = 2, record = 3 };
+enum class operation : std::uint8_t { write = 1, record = 3 };
 
 template <class T>
 using decoded = raft::expected<T, codec::decode_error>;
 
 constexpr payload_format format{configuration_format};
 constexpr auto write_reply_type = format.reply<write_reply>(operation::write);
-constexpr auto list_reply_type = format.reply<list_reply>(operation::list, reply_fields_max);
 constexpr auto record_type = format.record<record>(operation::record);
 
 }  // namespace
@@ -37,30 +33,12 @@ void fields(auto& f, is<write_reply> auto& m) {
   f("changed", m.changed);
 }
 
-void fields(auto& f, is<item> auto& m) {
-  f("namespace id", m.id, as::name{id_bytes_max});
-  f("record", m.record);
-}
-
-void fields(auto& f, is<list_reply> auto& m) {
-  f("namespaces", m.items, as::list{list_limit_max, "namespace", as::tuple{3}});
-  f("more", m.more);
-}
-
 std::string encode(const command& c) {
   return format.command<command>(c.verb).encode(c);
 }
 
 std::string encode(const write_reply& r) {
   return write_reply_type.encode(r);
-}
-
-std::string encode(const list& q) {
-  return encode_listing(query_list, q);
-}
-
-std::string encode(const list_reply& r) {
-  return list_reply_type.encode(r);
 }
 
 std::string encode_record(const record& r) {
@@ -76,14 +54,6 @@ decoded<command> decode_command(std::string_view bytes) {
 
 decoded<write_reply> decode_write_reply(std::string_view bytes) {
   return write_reply_type.decode(bytes);
-}
-
-decoded<list> decode_query(std::string_view bytes) {
-  return decode_listing<list>(bytes, query_list, id_bytes_max, list_limit_max);
-}
-
-decoded<list_reply> decode_list_reply(std::string_view bytes) {
-  return list_reply_type.decode(bytes);
 }
 
 decoded<record> decode_record(std::string_view bytes) {

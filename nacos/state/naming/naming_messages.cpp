@@ -10,22 +10,13 @@ namespace {
 constexpr std::size_t reply_fields_max = std::size_t{1} << 24U;
 
 /// On the wire: never renumber.
-enum class operation : std::uint8_t {
-  write = operation_write,
-  list = 2,
-  get = 3,
-  services = 4,
-  instance = 5
-};
+enum class operation : std::uint8_t { write = operation_write, list = 2, instance = 5 };
 
 constexpr auto command_type = naming_payloads.command<command>();
 constexpr auto write_reply_type = naming_payloads.reply<write_reply>(operation::write);
 constexpr auto list_instances_type = naming_payloads.query<list_instances>(operation::list);
-constexpr auto get_instance_type = naming_payloads.query<get_instance>(operation::get);
 constexpr auto instances_reply_type =
     naming_payloads.reply<instances_reply>(operation::list, reply_fields_max);
-constexpr auto list_services_type = naming_payloads.query<list_services>(operation::services);
-constexpr auto services_reply_type = naming_payloads.reply<services_reply>(operation::services);
 constexpr auto instance_type = naming_payloads.record<instance>(operation::instance);
 
 /// What a proposer says of an instance.
@@ -76,39 +67,12 @@ void fields(auto& f, is<list_instances> auto& m) {
   f("clusters", m.clusters, as::list{clusters_asked_max, "cluster", as::text{cluster_bytes_max}});
 }
 
-void fields(auto& f, is<get_instance> auto& m) {
-  f("service", m.service);
-  f("ip", m.ip, as::name{ip_bytes_max});
-  f("port", m.port);
-}
-
 void fields(auto& f, is<instances_reply> auto& m) {
   f("known", m.known);
   f("revision", m.revision);
   f("changed_ms", m.changed_ms);
   f("total", m.total);
   f("instances", m.instances, as::list{instances_per_service_max, "instance"});
-}
-
-void fields(auto& f, is<list_services> auto& m) {
-  f("namespace", m.namespace_id, as::name{namespace_bytes_max});
-  f("service group", m.service_group, as::name_or_empty(service_group_bytes_max));
-  f("after group", m.after_group, as::name_or_empty(service_group_bytes_max));
-  f("after name", m.after_name, as::name_or_empty(service_name_bytes_max));
-  f("limit", m.limit, as::limit{list_limit_max});
-}
-
-void fields(auto& f, is<service_item> auto& m) {
-  f("service group", m.service_group);
-  f("service name", m.name);
-  f("instances", m.instances);
-  f("revision", m.revision);
-  f("changed_ms", m.changed_ms);
-}
-
-void fields(auto& f, is<services_reply> auto& m) {
-  f("more", m.more);
-  f("services", m.services, as::list{list_limit_max, "service", as::tuple{5}});
 }
 
 std::string grouped_name(const service& s) {
@@ -137,20 +101,8 @@ std::string encode(const list_instances& q) {
   return list_instances_type.encode(q);
 }
 
-std::string encode(const get_instance& q) {
-  return get_instance_type.encode(q);
-}
-
 std::string encode(const instances_reply& r) {
   return instances_reply_type.encode(r);
-}
-
-std::string encode(const list_services& q) {
-  return list_services_type.encode(q);
-}
-
-std::string encode(const services_reply& r) {
-  return services_reply_type.encode(r);
 }
 
 std::string encode_record(const instance& i) {
@@ -168,8 +120,8 @@ decoded<command> decode_command(std::string_view bytes) {
   return command_type.decode(bytes);
 }
 
-decoded<query> decode_query(std::string_view bytes) {
-  return decode_any<query>(bytes, list_instances_type, get_instance_type, list_services_type);
+decoded<list_instances> decode_query(std::string_view bytes) {
+  return list_instances_type.decode(bytes);
 }
 
 decoded<write_reply> decode_write_reply(std::string_view bytes) {
@@ -178,10 +130,6 @@ decoded<write_reply> decode_write_reply(std::string_view bytes) {
 
 decoded<instances_reply> decode_instances_reply(std::string_view bytes) {
   return instances_reply_type.decode(bytes);
-}
-
-decoded<services_reply> decode_services_reply(std::string_view bytes) {
-  return services_reply_type.decode(bytes);
 }
 
 decoded<instance> decode_record(std::string_view bytes) {

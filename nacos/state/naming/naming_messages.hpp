@@ -9,7 +9,6 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <variant>
 #include <vector>
 
 #include "codec/decode_error.hpp"
@@ -36,7 +35,6 @@ constexpr std::size_t instances_per_service_max = 20'000;
 /// An answer must fit into one frame on the wire; beyond it one asks cluster by cluster.
 constexpr std::size_t instances_bytes_max = 24U << 20U;
 constexpr std::size_t clusters_asked_max = 1'024;
-constexpr std::size_t list_limit_max = 1'000;
 constexpr std::uint64_t proposer_ms_max = stamp_ms_max;
 
 struct service {
@@ -115,15 +113,7 @@ struct list_instances {
   friend bool operator==(const list_instances&, const list_instances&) = default;
 };
 
-/// The instance that the client ip:port publishes, whatever its cluster.
-struct get_instance {
-  naming::service service;
-  std::string_view ip;
-  std::uint16_t port = 0;
-  friend bool operator==(const get_instance&, const get_instance&) = default;
-};
-
-/// Answer to both. Instances are sorted by client id.
+/// Instances are sorted by client id.
 struct instances_reply {
   bool known = false;        ///< the service exists
   raft::log_index revision;  ///< index of the last entry that changed the service
@@ -135,40 +125,10 @@ struct instances_reply {
   friend bool operator==(const instances_reply&, const instances_reply&) = default;
 };
 
-/// Services of a namespace by group and name, those behind (`after_group`, `after_name`).
-struct list_services {
-  std::string_view namespace_id;
-  std::string_view service_group;  ///< empty: all groups
-  std::string_view after_group;
-  std::string_view after_name;
-  std::uint32_t limit = 100;  ///< 1 to list_limit_max
-  friend bool operator==(const list_services&, const list_services&) = default;
-};
-
-struct service_item {
-  std::string_view service_group;
-  std::string_view name;
-  std::uint64_t instances = 0;
-  raft::log_index revision;
-  std::uint64_t changed_ms = 0;
-  friend bool operator==(const service_item&, const service_item&) = default;
-};
-
-struct services_reply {
-  std::vector<service_item> services;
-  bool more = false;  ///< ask again behind the last one
-  friend bool operator==(const services_reply&, const services_reply&) = default;
-};
-
-using query = std::variant<list_instances, get_instance, list_services>;
-
 std::string encode(const command& c);
 std::string encode(const write_reply& r);
 std::string encode(const list_instances& q);
-[[deprecated("use list_instances instead")]] std::string encode(const get_instance& q);
 std::string encode(const instances_reply& r);
-[[deprecated("use naming_observer instead")]] std::string encode(const list_services& q);
-std::string encode(const services_reply& r);
 /// The instance as it stands in the state. On disk.
 std::string encode_record(const instance& i);
 
@@ -176,10 +136,9 @@ std::string encode_record(const instance& i);
 raft::expected<std::string_view, codec::decode_error> decode_verb(std::string_view bytes);
 /// Limits are checked here.
 raft::expected<command, codec::decode_error> decode_command(std::string_view bytes);
-raft::expected<query, codec::decode_error> decode_query(std::string_view bytes);
+raft::expected<list_instances, codec::decode_error> decode_query(std::string_view bytes);
 raft::expected<write_reply, codec::decode_error> decode_write_reply(std::string_view bytes);
 raft::expected<instances_reply, codec::decode_error> decode_instances_reply(std::string_view bytes);
-raft::expected<services_reply, codec::decode_error> decode_services_reply(std::string_view bytes);
 raft::expected<instance, codec::decode_error> decode_record(std::string_view bytes);
 
 }  // namespace troupe::processors::naming

@@ -61,13 +61,6 @@ std::string client_key(std::string_view client, const service& s) {
   return out.append(joined(service_space, s).substr(1));
 }
 
-std::string services_prefix(std::string_view namespace_id, std::string_view service_group) {
-  std::string out(1, service_space);
-  out.append(namespace_id).push_back('\0');
-  if (!service_group.empty()) out.append(service_group).push_back('\0');
-  return out;
-}
-
 std::optional<service> parse_service_key(std::string_view key) {
   const auto names = names_in<3>(key, service_space);
   if (!names) return std::nullopt;

@@ -31,8 +31,6 @@ std::string service_key(const service& s);
 std::string instance_prefix(const service& s);
 std::string instance_key(const service& s, std::string_view client);
 std::string client_key(std::string_view client, const service& s);
-/// All services of a namespace, or of one group of it, begin with it.
-std::string services_prefix(std::string_view namespace_id, std::string_view service_group);
 
 /// The names in a service key; nothing when it is none.
 std::optional<service> parse_service_key(std::string_view key);

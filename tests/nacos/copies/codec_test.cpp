@@ -116,14 +116,6 @@ TEST_CASE("sync messages are rejected when truncated or followed by extra bytes"
   CHECK_FALSE(decode_question(bytes));
 }
 
-TEST_CASE("the short response form marks a remembered owner by its age") {
-  sync_response a;
-  a.from = {{node_id{2}, 9}};
-  a.known_owners = {{{node_id{3}, 5}, 40, false, 812}};
-  CHECK(hex(encode_short(a)) == "9b010301020900c200c291940305cd2710c290");
-  CHECK(decode_answer(encode_short(a)).value().known_owners.at(0).remembered != 0);
-}
-
 TEST_CASE("saved instances have the documented bytes") {
   owner_update update;
   update.of = {{node_id{2}, 9}, 0, false, 5};

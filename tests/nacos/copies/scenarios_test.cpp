@@ -46,9 +46,8 @@ std::string ip_of(int i) {
 
 }  // namespace
 
-TEST_CASE("instances that share an address reach every node once the cluster has level 2") {
+TEST_CASE("instances that share an address reach every node") {
   world w(3);
-  w.set_level_2(false);
   const auto publish = [&](const char* connection, const char* ip) {
     std::vector<naming::host> batch(2);
     for (auto& h : batch) h.ip = ip;
@@ -59,9 +58,8 @@ TEST_CASE("instances that share an address reach every node once the cluster has
   publish("stays", "10.0.0.1");
   publish("ends", "10.0.0.2");
   w.run_for(20 * second);
-  CHECK(w.all_show("10.0.0.1=tri 10.0.0.2=tri"));
+  CHECK(w.all_show("10.0.0.1=tri 10.0.0.1=dubbo 10.0.0.2=tri 10.0.0.2=dubbo"));
   w.own(0).end("ends");
-  w.set_level_2(true);
   w.run_for(second);
   CHECK(w.all_show("10.0.0.1=tri 10.0.0.1=dubbo"));
   w.own(0).end("stays");
@@ -441,17 +439,6 @@ TEST_CASE("a slow peer fails catch-ups until it counts as down, and delays only 
   CHECK(w.now_ms() - began_ms < 10);
   w.run_for(4 * second);
   CHECK(w.catch_up(1));
-}
-
-TEST_CASE("below level 5 a deregistration does not wait, and still reaches the owner") {
-  world w(2);
-  w.set_level_5(false);
-  w.enroll(0, "10.0.0.1", "one");
-  w.run_for(2 * second);
-  const auto began_ms = w.now_ms();
-  REQUIRE(w.withdraw(1, "10.0.0.1"));
-  CHECK(w.now_ms() == began_ms);
-  CHECK(w.run_until([&] { return w.all_show(""); }, second));
 }
 
 TEST_CASE("an address that two nodes publish is listed once, with the latest registration") {

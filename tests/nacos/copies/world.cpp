@@ -73,10 +73,6 @@ void world::start(std::size_t n) {
   s.copies.grace_ms = grace_ms_;
   s.wall_ms = [this, n] { return epoch_ms + now_ms_ + nodes_[n].ahead_ms; };
   s.steady_us = [this] { return now_ms_ * 1'000; };
-  s.supports = [this](troupe::codec::feature wanted) {
-    return troupe::codec::level_of(wanted) == troupe::codec::group_level::level_5 ? has_level_5_
-                                                                                  : has_level_2_;
-  };
   s.others = [this, n] {
     std::vector<raft::node_id> all;
     for (std::size_t i = 0; i < nodes_.size(); ++i) {

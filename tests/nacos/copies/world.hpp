@@ -58,10 +58,6 @@ class world {
   [[nodiscard]] naming::shared_instances& shared(std::size_t n) { return *nodes_.at(n).shared; }
   [[nodiscard]] naming::ephemeral_instances& own(std::size_t n) { return *nodes_.at(n).own; }
 
-  void set_level_2(bool is_active) { has_level_2_ = is_active; }
-  /// Nodes that have seen level 5 keep it.
-  void set_level_5(bool is_active) { has_level_5_ = is_active; }
-
   // ---- links, one per direction
   void cut(std::size_t from, std::size_t to) { cut_.insert({from, to}); }
   void cut_off(std::size_t n);
@@ -119,8 +115,6 @@ class world {
   const std::uint64_t tick_ms_;
   std::uint64_t now_ms_ = 1'000'000;
   std::uint64_t runs_ = 0;
-  bool has_level_2_ = true;
-  bool has_level_5_ = true;
   std::uint64_t delay_ms_ = 1;
   std::uint64_t bytes_ = 0;
   std::uint64_t requests_ = 0;

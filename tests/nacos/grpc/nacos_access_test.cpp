@@ -226,9 +226,6 @@ TEST_CASE("a connection receives no pushes while its user may not read") {
 TEST_CASE("a deleted user is not notified of a lock") {
   secured_rig rig;
   rig.add_user("public:*:*", "r");
-  auto& locks = rig.web.cluster->shown.groups.emplace_back();
-  locks.name = "nacos_lock";
-  locks.level = codec::group_level::level_2;
   nacos_client dev(rig, "dev");
   nacos_client admin(rig, "admin");
   dev.headers = {{"username", "dev"}, {"password", "secret"}};

@@ -16,12 +16,6 @@ json operate(nacos_client& c, const char* what, const json& instance) {
                "LockOperationResponse");
 }
 
-void raise_level(nacos_rig& rig) {
-  auto& locks = rig.web.cluster->shown.groups.emplace_back();
-  locks.name = "nacos_lock";
-  locks.level = codec::group_level::level_2;
-}
-
 json reentrant(const char* owner, int wait_ms = 0) {
   return {{"key", "l"},
           {"lockType", "REENTRANT"},
@@ -32,17 +26,10 @@ json reentrant(const char* owner, int wait_ms = 0) {
 
 }  // namespace
 
-TEST_CASE("reentrant locks and renewal need feature level 2") {
+TEST_CASE("plain and reentrant locks are renewed by their owner") {
   nacos_rig rig;
   nacos_client c(rig, "one");
-  CHECK(operate(c, "ACQUIRE", reentrant("a"))["errorCode"] == 400);
   CHECK(operate(c, "ACQUIRE", {{"key", "l"}})["result"] == true);
-  CHECK(operate(c, "RENEW", {{"key", "l"}})["errorCode"] == 400);
-  rig.web.cluster->lose_leaders(true);
-  const json unconfirmed{{"lockOperationEnum", "ACQUIRE"}, {"lockInstance", reentrant("a")}};
-  CHECK(c.send("LockOperationRequest", unconfirmed.dump()).type == "ErrorResponse");
-  rig.web.cluster->lose_leaders(false);
-  raise_level(rig);
   CHECK(operate(c, "RENEW", {{"key", "l"}})["result"] == true);
   CHECK(operate(c, "ACQUIRE", reentrant("a"))["lockResult"] ==
         json{{"success", true}, {"reentrantCount", 1}});
@@ -56,7 +43,6 @@ TEST_CASE("reentrant locks and renewal need feature level 2") {
 
 TEST_CASE("a waiting client is notified when the lock is released or expires, until it asks") {
   nacos_rig rig;
-  raise_level(rig);
   nacos_client c(rig, "one");
   operate(c, "ACQUIRE", reentrant("a"));
   CHECK(operate(c, "ACQUIRE", reentrant("b", 1'800'000))["lockResult"]["waitPosition"] == 0);

@@ -74,16 +74,12 @@ TEST_CASE_METHOD(lagging_node, "a registration uses the checker that was just se
   CHECK(has(client.list(), R"("healthy":false)"));
 }
 
-TEST_CASE("from level 5 a persistent registration catches up only if local state decides") {
-  const bool has_level_5 = GENERATE(false, true);
+TEST_CASE("a persistent registration catches up only if local state decides") {
   naming::shared_instances_options o;
   o.copies.self = {raft::node_id{7}, 1};
   o.wall_ms = o.steady_us = [] { return std::uint64_t{1'000'000}; };
   o.others = [] { return std::vector<raft::node_id>(); };
   o.after = [](std::uint64_t, const std::function<void()>& work) { work(); };
-  o.supports = [has_level_5](codec::feature wanted) {
-    return has_level_5 || codec::level_of(wanted) < codec::group_level::level_5;
-  };
   http::naming_services services;
   services.shared =
       std::make_shared<naming::shared_instances>(std::make_shared<naming::catalogue>(), o);
@@ -104,8 +100,8 @@ TEST_CASE("from level 5 a persistent registration catches up only if local state
     CHECK(r.status == 500);
     return server.cluster->last_asked().query;
   };
-  CHECK(has_queried(client.enroll("&weight=2")) == !has_level_5);
-  CHECK(has_queried(client.enroll("&clusterName=west&healthy=false")) == !has_level_5);
+  CHECK_FALSE(has_queried(client.enroll("&weight=2")));
+  CHECK_FALSE(has_queried(client.enroll("&clusterName=west&healthy=false")));
   CHECK(has_queried(client.enroll("&healthy=false")));
   CHECK(has_queried(client.enroll("&metadata=preserved.instance.id.generator%3Dsnowflake")));
   CHECK(has_queried(client.enroll({}, "other")));
@@ -189,17 +185,7 @@ TEST_CASE_METHOD(lagging_node, "a client that registers with PUT updates a new i
   CHECK(has(client.list(), R"("weight":2)"));
 }
 
-TEST_CASE_METHOD(lagging_node, "a gray release is rejected only for a confirmed feature level") {
-  server.cluster->shown.groups.front().level = codec::group_level::level_0;
-  const std::string target = "/nacos/v1/cs/configs?dataId=a&group=g&content=1&tag=blue";
-  CHECK(server.send("POST", target).status == 400);
-  server.cluster->lose_leaders(true);
-  CHECK(server.send("POST", target).status == 503);
-  CHECK(server.send("DELETE", target).status == 503);
-}
-
-TEST_CASE("from level 5 a slow peer turns a 4xx into 503, but stops no write") {
-  const bool has_level_5 = GENERATE(false, true);
+TEST_CASE("a slow peer turns a 4xx into 503, but stops no write") {
   std::atomic<std::uint64_t> now_ms{1'000'000};
   naming::shared_instances_options o;
   o.copies.self = {raft::node_id{7}, 1};
@@ -208,9 +194,6 @@ TEST_CASE("from level 5 a slow peer turns a 4xx into 503, but stops no write") {
   o.others = [] { return std::vector{raft::node_id{2}}; };
   o.ask = [](const auto&...) {};  // the peer never responds
   o.after = [](std::uint64_t, const std::function<void()>& work) { work(); };
-  o.supports = [has_level_5](codec::feature wanted) {
-    return has_level_5 || codec::level_of(wanted) < codec::group_level::level_5;
-  };
   http::naming_services services;
   services.shared =
       std::make_shared<naming::shared_instances>(std::make_shared<naming::catalogue>(), o);
@@ -222,8 +205,8 @@ TEST_CASE("from level 5 a slow peer turns a 4xx into 503, but stops no write") {
   }
   running_server server({}, services);
   naming_client client(server);
-  CHECK(client.call("GET", instance).status == (has_level_5 ? 503 : 404));
-  CHECK(client.call("PUT", instance).status == (has_level_5 ? 503 : 400));
+  CHECK(client.call("GET", instance).status == 503);
+  CHECK(client.call("PUT", instance).status == 503);
   CHECK(client.call("POST", instance).status == 200);
   CHECK(client.call("PUT", instance + "&weight=2").status == 200);
 }

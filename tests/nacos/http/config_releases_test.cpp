@@ -19,10 +19,7 @@ const std::string key = "?dataId=a&group=g";
 
 class released_configs {
  public:
-  explicit released_configs(codec::group_level known = codec::newest_group_level) {
-    for (auto& g : server.cluster->shown.groups) g.level = known;
-    CHECK(publish("for all").body == "true");
-  }
+  released_configs() { CHECK(publish("for all").body == "true"); }
 
   [[nodiscard]] http_reply publish(const std::string& content, const http_headers& h = {},
                                    const std::string& more = {}) const {
@@ -98,24 +95,6 @@ TEST_CASE_METHOD(released_configs, "a poll is compared with what its client woul
   CHECK(differs("for all", blue));
   CHECK_FALSE(differs("for all", others));
   CHECK(differs("for one", others));
-}
-
-TEST_CASE("gray releases are rejected until all nodes support them", "[config]") {
-  const released_configs old(codec::group_level::level_0);
-  const auto refused = old.publish("for one", {{"betaIps", "127.0.1.1"}});
-  CHECK(refused.status == 400);
-  CHECK(refused.body.find("nothing was published") != std::string::npos);
-  CHECK(old.publish("for blue", {}, "&tag=blue").status == 400);
-  CHECK(old.get("127.0.1.1").body == "for all");
-  // Everything else works as at the newest feature level.
-  CHECK(old.publish("{}", {}, "&type=json").body == "true");
-  CHECK(old.publish("[]").body == "true");
-  CHECK(old.get("127.0.1.1").header("Config-Type") == "json");
-  CHECK(old.publish("1", {{"casMd5", "0"}}).status == 500);
-  CHECK(old.server.send("POST", v1 + "?dataId=new&group=g&content=1", {}, {{"casMd5", "0"}}).body ==
-        "true");
-  CHECK(old.server.send("DELETE", v1 + key + "&beta=true").status == 200);
-  CHECK(old.get("127.0.1.1").body == "[]");
 }
 
 TEST_CASE("Nacos 3 shows a beta with its name and its rule as JSON", "[config]") {

@@ -44,13 +44,6 @@ bool changed_by(const reply& r) {
   return decoded->changed;
 }
 
-spaces::list_reply listed(const reply& r) {
-  REQUIRE(r.error == "");
-  const auto decoded = spaces::decode_list_reply(r.data);
-  REQUIRE(decoded);
-  return *decoded;
-}
-
 }  // namespace
 
 TEST_CASE("namespaces: one exists from its addition to its removal") {
@@ -85,22 +78,6 @@ TEST_CASE("namespaces: the default one can be neither added, changed nor removed
     CHECK(r.error == "namespaceId [public] is the default namespace and stays as it is");
   }
   CHECK(g.keys().empty());
-}
-
-TEST_CASE("namespaces: a list goes on where its last page ended") {
-  namespaces_group g;
-  for (const auto* id : {"c", "a", "b"}) CHECK(changed_by(g.apply(adding(id, id))));
-  const auto first = g.ask(spaces::encode(spaces::list{"", 2}));
-  const auto page = listed(first);
-  REQUIRE(page.items.size() == 2);
-  CHECK(page.items[0].id == "a");
-  CHECK(page.items[1].record.show_name == "b");
-  CHECK(page.more);
-  const auto second = g.ask(spaces::encode(spaces::list{"b", 2}));
-  const auto rest = listed(second);
-  REQUIRE(rest.items.size() == 1);
-  CHECK(rest.items[0].id == "c");
-  CHECK_FALSE(rest.more);
 }
 
 TEST_CASE("namespaces: their number has a limit, and a removed one makes room") {
@@ -143,12 +120,8 @@ TEST_CASE("in the log: namespace commands, do not change") {
   CHECK(hex(spaces::encode(c)) == "960101ad4e414d4553504143455f414444a164a16ea174");
 }
 
-TEST_CASE("on the wire: namespace queries and replies, do not change") {
-  CHECK(hex(spaces::encode(spaces::list{"a", 5})) == "950102ae4e414d4553504143455f4c495354a16105");
+TEST_CASE("on the wire: namespace replies, do not change") {
   CHECK(hex(spaces::encode(spaces::write_reply{true})) == "94010301c3");
-  CHECK(hex(spaces::encode(spaces::list_reply{{{"d", {"n", "t"}}}, true})) ==
-        "9501030291"
-        "93a164a16ea174c3");
 }
 
 TEST_CASE("on disk: namespaces, do not change") {
@@ -175,8 +148,7 @@ TEST_CASE("namespaces: poison entries are refused and leave no trace") {
       spaces::encode(spaces::command{spaces::verb_add, "", {}}),
       spaces::encode(spaces::command{spaces::verb_add, std::string_view("a\0b", 3), {}}),
       spaces::encode(spaces::command{spaces::verb_add, std::string(129, 'a'), {}}),
-      adding("long", std::string(1'025, 'a')),
-      spaces::encode(spaces::list{"", 1})};
+      adding("long", std::string(1'025, 'a'))};
   for (std::size_t cut = 0; cut < good.size(); ++cut) poison.push_back(good.substr(0, cut));
   for (const auto& p : poison) {
     INFO(hex(p.substr(0, 64)));

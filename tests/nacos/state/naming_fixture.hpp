@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "nacos/state/naming/naming_state.hpp"
 #include "nacos/state/persistent_instances.hpp"
 #include "tests/processors/applied_group.hpp"
 
@@ -99,27 +100,11 @@ inline service_state instances(const naming_group& g, const naming::service& ser
   return decoded_state(g.ask(naming::encode(naming::list_instances{service, clusters})));
 }
 
-inline service_state one_instance(const naming_group& g, const naming::service& service,
-                                  std::string_view ip, std::uint16_t port) {
-  return decoded_state(g.ask(naming::encode(naming::get_instance{service, ip, port})));
-}
-
-struct service_row {
-  std::string service_group;
-  std::string name;
-  std::uint64_t instances = 0;
-};
-
-inline std::vector<service_row> services(const naming_group& g, std::string_view namespace_id,
-                                         std::string_view service_group = {}) {
-  const naming::list_services q{namespace_id, service_group, {}, {}, 1'000};
-  const auto r = g.ask(naming::encode(q));
-  REQUIRE(r.success);
-  const auto decoded = naming::decode_services_reply(r.data);
-  REQUIRE(decoded);
-  std::vector<service_row> out;
-  for (const auto& s : decoded->services) {
-    out.push_back({std::string(s.service_group), std::string(s.name), s.instances});
+/// The stored records of all services.
+inline std::vector<naming::service_record> services(const naming_group& g) {
+  std::vector<naming::service_record> out;
+  for (const auto& [key, value] : g.keys()) {
+    if (naming::parse_service_key(key)) out.push_back(naming::decode_service_record(value).value());
   }
   return out;
 }

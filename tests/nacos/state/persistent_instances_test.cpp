@@ -52,7 +52,7 @@ TEST_CASE("naming: a client has one instance in a service, also under another cl
   const auto found = instances(g, orders);
   REQUIRE(found.hosts.size() == 1);
   CHECK(found.hosts[0].cluster == "west");
-  CHECK(services(g, "public")[0].instances == 1);
+  CHECK(services(g)[0].instances == 1);
 }
 
 TEST_CASE("naming: registering a known instance again keeps its committed health") {
@@ -154,8 +154,8 @@ TEST_CASE("naming: a service outlives its last instance, its client does not") {
   write(g, removal("10.0.0.1", 80));
   CHECK(instances(g, orders).known);
   CHECK(instances(g, orders).hosts.empty());
-  REQUIRE(services(g, "public").size() == 1);
-  CHECK(services(g, "public")[0].instances == 0);
+  REQUIRE(services(g).size() == 1);
+  CHECK(services(g)[0].instances == 0);
   for (const auto& [key, value] : g.keys()) CHECK((key[0] == 's' || key[0] == 'h'));
 }
 
@@ -171,7 +171,7 @@ TEST_CASE("naming: services whose names begin alike do not mix") {
   CHECK(instances(g, elsewhere).hosts[0].ip == "10.0.0.3");
 }
 
-TEST_CASE("naming: instances can be asked for by cluster and by client") {
+TEST_CASE("naming: instances can be asked for by cluster") {
   naming_group g;
   for (const auto* cluster : {"a", "b", "c"}) {
     const auto ip = std::string("10.0.0.") + cluster;
@@ -182,37 +182,6 @@ TEST_CASE("naming: instances can be asked for by cluster and by client") {
   CHECK(instances(g, orders, {"a", "c"}).hosts.size() == 2);
   CHECK(instances(g, orders, {"x"}).hosts.empty());
   CHECK(instances(g, orders, {"x"}).known);
-  CHECK(one_instance(g, orders, "10.0.0.b", 80).hosts[0].cluster == "b");
-  CHECK(one_instance(g, orders, "10.0.0.b", 81).hosts.empty());
-}
-
-TEST_CASE("naming: services are listed by namespace, by group and in pages") {
-  naming_group g;
-  for (const auto* group : {"g1", "g2"}) {
-    for (const auto* name : {"a", "b", "c"}) {
-      write(g, add("10.0.0.1", 80, {"public", group, name}));
-    }
-  }
-  write(g, add("10.0.0.1", 80, {"dev", "g1", "z"}));
-  CHECK(services(g, "public").size() == 6);
-  CHECK(services(g, "dev").size() == 1);
-  CHECK(services(g, "pub").empty());
-  CHECK(services(g, "public", "g2").size() == 3);
-  CHECK(services(g, "public", "g").empty());
-
-  const auto first = g.ask(naming::encode(naming::list_services{"public", "", "", "", 4}));
-  const auto page = naming::decode_services_reply(first.data);
-  REQUIRE(page);
-  CHECK(page->more);
-  REQUIRE(page->services.size() == 4);
-  CHECK(page->services[3].service_group == "g2");
-  CHECK(page->services[3].name == "a");
-  const auto rest = g.ask(naming::encode(naming::list_services{"public", "", "g2", "a", 4}));
-  const auto last = naming::decode_services_reply(rest.data);
-  REQUIRE(last);
-  CHECK_FALSE(last->more);
-  REQUIRE(last->services.size() == 2);
-  CHECK(last->services[0].name == "b");
 }
 
 TEST_CASE("naming: the change stamp rises with every change and never falls") {
@@ -339,8 +308,6 @@ TEST_CASE("naming: weight and metadata have limits in apply") {
 
 TEST_CASE("naming: queries beyond their limits are refused") {
   naming_group g;
-  CHECK_FALSE(g.ask(naming::encode(naming::list_services{"public", "", "", "", 0})).success);
-  CHECK_FALSE(g.ask(naming::encode(naming::list_services{"public", "", "", "", 1'001})).success);
   const std::vector<std::string_view> clusters(1'025, "c");
   CHECK_FALSE(g.ask(naming::encode(naming::list_instances{orders, clusters})).success);
   CHECK_FALSE(g.ask("rubbish").success);
@@ -399,11 +366,9 @@ TEST_CASE("naming: a service that is full refuses new instances and keeps servin
   CHECK(apply(add("10.0.0.2", 80)).success);
 }
 
-TEST_CASE("naming: only asking for one instance does not scan") {
+TEST_CASE("naming: a list of instances may scan, and an invalid query does not") {
   const persistent_instances p;
   CHECK(p.query_may_scan(naming::encode(naming::list_instances{orders, {}})));
-  CHECK(p.query_may_scan(naming::encode(naming::list_services{"public", "", "", "", 1})));
-  CHECK_FALSE(p.query_may_scan(naming::encode(naming::get_instance{orders, "a", 1})));
   CHECK_FALSE(p.query_may_scan("rubbish"));
 }
 
