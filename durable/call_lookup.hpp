@@ -1,4 +1,4 @@
-// call_lookup: asks a shard for the stored response of a call, without running it. From level 5.
+// call_lookup: asks a shard for the stored response of a call, without running it.
 #pragma once
 
 namespace troupe::durable {

@@ -26,7 +26,7 @@ struct effect_options {
   /// attempt::key for 12 hours longer, and for at least 24.
   std::chrono::milliseconds retry_period = std::chrono::hours{12};
   /// After a failover, an effect that may have started is not attempted again, and its outcome
-  /// is unknown. `retries` is then 0 by default. Costs a commit; needs feature level 4.
+  /// is unknown. `retries` is then 0 by default. Costs a commit.
   bool at_most_once = false;
 };
 

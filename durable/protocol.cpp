@@ -11,7 +11,6 @@
 #include "codec/feature.hpp"
 #include "durable/app_definition.hpp"
 #include "durable/protocol_fields.hpp"
-#include "durable/reply_texts.hpp"
 
 namespace troupe::durable {
 
@@ -503,14 +502,6 @@ void merge_pages(actors_reply& total, actors_reply more, std::uint32_t limit) {
   }
 }
 
-error explain_list_error(error failure) {
-  if (failure.message != codec::extra_fields_text) return failure;
-  return {error_code::refused,
-          needs_level_message(codec::feature::type_options,
-                              "a list with a prefix, a condition or states"),
-          {}};
-}
-
 bool has_update(const poll_query& query, const poll_reply& reply) {
   return reply.is_expired || !reply.events.empty() ||
          (query.revision && *query.revision != reply.revision);
@@ -564,7 +555,7 @@ raft::expected<stamped_command, error> decode_command(std::string_view bytes) {
 
 raft::expected<shard_query, error> decode_query(std::string_view bytes) {
   const auto alternative = query_alternative(bytes);
-  if (!alternative) return malformed(std::string(unknown_query_text));
+  if (!alternative) return malformed("header: is not that of an actor query");
   shard_query decoded;
   codec::field_reader r(bytes.substr(query_header_bytes));
   read_alternative(r, *alternative, decoded);

@@ -413,7 +413,7 @@ struct actor_query {
   std::string name{};
   std::string message{};
   std::string caller{};
-  std::string trace{};  ///< for a worker, from level 4; see trace_link.hpp
+  std::string trace{};  ///< for a worker; see trace_link.hpp
 };
 /// An actor's events after a cursor. The shard responds at once; the node that hosts it may hold
 /// the query for `wait_ms` while has_update() is false. Send it as a linearizable query, because a
@@ -440,7 +440,6 @@ struct actors_query {
   std::string type{};
   std::string from{};
   std::uint32_t limit = 100;
-  // Older releases reject a query that has any of these.
   std::string prefix{};
   std::vector<field_condition> conditions{};
   bool wants_states = false;
@@ -466,8 +465,8 @@ struct batches_query {
   std::vector<channel_position> after{};
 };
 
-/// The actors that have been paused longest: up to `limit` for each reason. Send it only if the
-/// status counts some, because a node below level 3 does not know it. Reply: paused_reply.
+/// The actors that have been paused longest: up to `limit` for each reason.
+/// Reply: paused_reply.
 struct paused_query {
   std::uint32_t limit = 100;
 };
@@ -477,7 +476,7 @@ struct turns_query {
   std::string search{};
 };
 
-/// For shard 0 of a worker app. A node below level 4 does not know it. Reply: versions_reply.
+/// For shard 0 of a worker app. Reply: versions_reply.
 struct versions_query {};
 
 using shard_query = std::variant<actor_query, poll_query, schema_query, status_query, actors_query,
@@ -678,8 +677,6 @@ inline constexpr std::size_t page_states_bytes = std::size_t{1} << 20U;
 /// Adds another shard's page. The result ends where the first of the two does, because that shard
 /// may have more below the rest.
 void merge_pages(actors_reply& total, actors_reply more, std::uint32_t limit);
-/// Replaces an older release's error for a query that it cannot read with one that says so.
-error explain_list_error(error failure);
 
 struct inspect_reply {
   bool exists = false;

@@ -25,13 +25,10 @@ constexpr bool is_exclusive_queue(run_queue queue) {
   return queue > attempts_queue && queue % 2 == 1;
 }
 
-/// Added to the queue of a run that only an SDK of level 7 can continue. It is above the bits that
-/// version_of_queue() returns.
+/// Added to the queue of a run that only an SDK of level 7 can continue. Every worker can, but
+/// stored runs are in queues with and without it. It is above the bits that version_of_queue()
+/// returns.
 inline constexpr run_queue sdk_7_queue_bit = run_queue{1} << 41U;
-/// The lowest take_request::sdk_level that may take these runs.
-constexpr std::uint32_t sdk_level_of_queue(run_queue queue) {
-  return (queue & sdk_7_queue_bit) != 0 ? 7 : 0;
-}
 
 /// How long a run stays with its owner beyond its attempts.
 inline constexpr std::uint64_t ownership_ms = 5'000;

@@ -22,7 +22,7 @@ enum class table_read_kind : std::uint8_t {
   find,  ///< the same without their values
   scan,
   scan_reverse,
-  /// From level 5: the row with the one key, and then those that may differ at the stamp in `from`,
+  /// The row with the one key, and then those that may differ at the stamp in `from`,
   /// which is big-endian. A row that does not exist has an empty value.
   changes,
 };

@@ -32,7 +32,7 @@
 
 /// Put it in the public part of an actor, to run a message, request, response or timer again if its
 /// handler throws. The pause grows from 100 ms to a minute, and the rest of the inbox waits. A
-/// client's call still gets the error. It has no effect below feature level 5.
+/// client's call still gets the error.
 #define TROUPE_RETRY_EXCEPTIONS() static constexpr bool troupe_retries_exceptions = true;
 
 /// Put it in an actor or a workflow, to choose the shard by the part of the key before the first

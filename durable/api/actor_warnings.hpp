@@ -15,9 +15,6 @@ namespace troupe::durable {
 TROUPE_DEFINE_WARNING(unusable_migrate,
                       "migrate never runs; declare it in the public part of the actor, as "
                       "void migrate(troupe::context&, int from)");
-TROUPE_DEFINE_WARNING(private_migrate,
-                      "a private migrate does not run below feature level 4; declare it in the "
-                      "public part of the actor");
 TROUPE_DEFINE_WARNING(misread_migrate,
                       "the result of migrate is ignored, or its version is cut to a bool; declare "
                       "it as void migrate(troupe::context&, int from), and throw to fail");
@@ -77,11 +74,10 @@ void check_migrate(std::vector<std::string>& warnings) {
     if constexpr (migrates_from_bool<Actor> || is_instance<result, raft::expected>) {
       warnings.emplace_back(raise_warning<Actor, misread_migrate>());
     }
-  } else if constexpr (member_access::can_migrate<Actor, context>()) {
-    warnings.emplace_back(raise_warning<Actor, private_migrate>());
-  } else if constexpr (misspells_migrate<Actor> ||
-                       // One private function with other parameters is the actor's own business.
-                       (names_migrate<Actor> && !member_access::has_one_migrate<Actor>())) {
+  } else if constexpr (!member_access::can_migrate<Actor, context>() &&
+                       (misspells_migrate<Actor> ||
+                        // One private function with other parameters is the actor's own business.
+                        (names_migrate<Actor> && !member_access::has_one_migrate<Actor>()))) {
     warnings.emplace_back(raise_warning<Actor, unusable_migrate>());
   }
 }

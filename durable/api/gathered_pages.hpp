@@ -17,7 +17,7 @@ struct gathered_pages {
   void add(const result& r, std::uint32_t limit) {
     auto page = r ? decode_reply<actors_reply>(r->data.view()) : raft::unexpected(r.error());
     if (!page) {
-      failure = explain_list_error(std::move(page).error());
+      failure = std::move(page).error();
       return;
     }
     ++replies;

@@ -2,7 +2,7 @@
 // and its lanes in each shard. Independent of what is sent to the shards. Thread-safe.
 //
 // The count starts as an assumption, and is checked only when a request seems to have gone to the
-// wrong group. So an app with one shard needs no extra request, and neither does an older server.
+// wrong group. So an app with one shard needs no extra request.
 // A separator is learned from the first shard that rejects an actor of the type, so the client's
 // own declaration of that type does not matter.
 #pragma once

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "codec/checksum.hpp"
-#include "codec/feature.hpp"
 #include "durable/effects/failure_facts.hpp"
 #include "durable/effects/retry_stop.hpp"
 #include "durable/ownership.hpp"
@@ -289,17 +288,13 @@ void effect_schedule::take_output(const shard_status& status, std::uint64_t now_
         send({&type, id}, false,
              encode(effect_done_command{.id = id, .key = effect.key, .spends_permit = true}));
       } else if (effect.at == active_effect::stage::unclaimed) {
-        if (!codec::supports(status.level, codec::feature::at_most_once)) {
-          effect.give_up("at_most_once needs feature level 4; run troupectl finish-upgrade");
-        } else {
-          effect.at = active_effect::stage::claiming;
-          send({&type, id}, false,
-               encode(effect_done_command{.id = id, .key = effect.key, .is_claim = true}));
-        }
+        effect.at = active_effect::stage::claiming;
+        send({&type, id}, false,
+             encode(effect_done_command{.id = id, .key = effect.key, .is_claim = true}));
       }
       if (effect.at != active_effect::stage::ending) continue;
       effect.at = active_effect::stage::proposed;
-      send({&type, id}, false, encode(result_of(type, id, status)));
+      send({&type, id}, false, encode(result_of(type, id)));
     }
     for (auto& slot : type.slots.take(type.waiting.ready(now_ms, type.free_places()))) {
       const auto [id, owner] = type.waiting.pop(now_ms);
@@ -317,26 +312,23 @@ void effect_schedule::take_output(const shard_status& status, std::uint64_t now_
   }
 }
 
-effect_done_command effect_schedule::result_of(const effect_type& type, std::uint64_t id,
-                                               const shard_status& status) {
+effect_done_command effect_schedule::result_of(const effect_type& type, std::uint64_t id) {
   const auto& effect = type.active.at(id);
   effect_done_command done{.id = id,
                            .key = effect.key,
                            .value = effect.outcome.value,
-                           .is_rejection = effect.outcome.is_rejection &&
-                                           status.supports(codec::feature::effect_outcomes)};
+                           .is_rejection = effect.outcome.is_rejection};
   if (effect.outcome.failure.code == error_code::ok) return done;
   done.failure = as_final(effect.outcome.failure);
-  if (effect.is_of_run && codec::supports(status.level, codec::feature::step_repair)) {
+  if (effect.is_of_run) {
     const auto& past = histories_[id];
     const bool is_inherited = id < first_own_id_ && !past.is_claimed;
     const auto own_bytes = done.failure.message.size();
     done.failure.message += effect.outcome.causes;
     done.failure = as_final(std::move(done.failure));
-    const failure_facts facts{
-        past.attempts > 1 || is_inherited, type.options.at_most_once,
-        past.attempts == 0 && !is_inherited, done.failure.message.size() - own_bytes,
-        past.is_at_retry_limit && status.supports(codec::feature::strict_runs)};
+    const failure_facts facts{past.attempts > 1 || is_inherited, type.options.at_most_once,
+                              past.attempts == 0 && !is_inherited,
+                              done.failure.message.size() - own_bytes, past.is_at_retry_limit};
     done.value = facts.encode();
   }
   return done;

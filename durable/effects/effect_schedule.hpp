@@ -136,8 +136,7 @@ class effect_schedule {
   void note_pauses(const shard_status& status);
   void advance_attempts(effect_type& type, const shard_status& status, std::uint64_t now_ms,
                         driver_output& out);
-  [[nodiscard]] effect_done_command result_of(const effect_type& type, std::uint64_t id,
-                                              const shard_status& status);
+  [[nodiscard]] effect_done_command result_of(const effect_type& type, std::uint64_t id);
   [[nodiscard]] bool needs_listing(const shard_status& status);
 
   std::shared_ptr<const app_definition> app_;

@@ -6,15 +6,12 @@
 
 #include "actors/logging.hpp"
 #include "actors/recent_events.hpp"
-#include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/host/app_counting.hpp"
 #include "durable/host/worker_host.hpp"
-#include "durable/ownership.hpp"
 #include "durable/shard/handlers/admission.hpp"
 #include "durable/shard/storage/restore_mark.hpp"
-#include "durable/shard/types/type_options.hpp"
 #include "durable/trace_link.hpp"
 #include "raft/bundle.hpp"
 
@@ -37,14 +34,6 @@ std::string describe_handler(const handler_report& handled) {
          (parent ? " trace " + parent->trace_id : "");
 }
 
-/// Why the program's schema cannot be stored at this level; empty if it can.
-std::string level_problem(const schema& own, codec::group_level level) {
-  const auto type =
-      !codec::supports(level, codec::feature::extended_types) ? level_3_type_of(own) : std::nullopt;
-  return type ? needs_level_message(codec::feature::extended_types, *type)
-              : check_separators_at(own, level).message;
-}
-
 }  // namespace
 
 app_replica::reporting_shard::reporting_shard(app_replica& host)
@@ -59,8 +48,8 @@ app_replica::reporting_shard::reporting_shard(app_replica& host)
 app_replica::app_replica(const std::shared_ptr<const app_definition>& app, std::uint32_t index,
                          host_services node, shared_capacity shared,
                          std::function<void(app_replica&)> stopped, list_handler on_list)
-    : shard_gate(app, codec::shard_group_name(app->name, index, app->shard_count),
-                 "app '" + app->name + "'", std::move(node), std::move(shared)),
+    : shard_gate(app, codec::shard_group_name(app->name, index, app->shard_count), std::move(node),
+                 std::move(shared)),
       index_(index),
       stopped_(std::move(stopped)),
       on_list_(std::move(on_list)) {}
@@ -99,8 +88,8 @@ void app_replica::update_workers(const commit_summary* summary) {
   std::unique_lock lock(workers_mutex_);
   if (summary != nullptr) served_ = summary->version;
   const auto replica = view();
-  const bool has_turns = !has_stopped_ && replica.is_leading && replica.status &&
-                         !replica.status->is_stopped(replica.agreement.lineage);
+  const bool has_turns =
+      !has_stopped_ && replica.may_work() && !replica.status->is_stopped(replica.agreement.lineage);
   if (has_turns && (!has_turns_ || is_reloaded)) {
     workers()->lead(index_, served_);
   } else if (!has_turns && has_turns_) {
@@ -169,13 +158,6 @@ void app_replica::committed(const commit_summary& summary) {
   log_failures(summary);
   log_warnings(summary);
   log_handlers(summary);
-  const auto& status = summary.status;
-  if (!summary.is_reloaded && is_declared_ && !status.supports(codec::feature::type_options) &&
-      !std::exchange(has_warned_of_level_, true) && has_options(app()->schema)) {
-    actors::log_warning("app {}: {}", group_name(),
-                        needs_level_message(codec::feature::type_options,
-                                            "an index, an expiry, a workflow or a start message"));
-  }
 }
 
 /// A replica starts to lead only after it has replayed its log, so no line is printed twice.
@@ -261,16 +243,11 @@ std::string app_replica::not_ready() const {
     return std::move(conflict.message);
   }
   const auto replica = view();
-  auto level = check_level(replica.agreement);
-  // Raising the level takes a rolling restart, which waits for each node to be ready.
-  if (level.code == error_code::refused) return {};
-  if (level.code != error_code::ok) return std::move(level.message);
+  if (!replica.is_live()) return std::string(not_live_text);
   // A registration without a worker must not make the node unready.
   if (app()->has_workers) return {};
   const bool is_declared = replica.status && replica.status->schema_version != 0;
-  const bool is_blocked =
-      !is_declared && !level_problem(app()->schema, replica.agreement.level).empty();  // likewise
-  return is_declared || is_blocked ? "" : "waits for its leader to store the schema";
+  return is_declared ? "" : "waits for its leader to store the schema";
 }
 
 void app_replica::add_counters_to(app_counters& total) const {
@@ -298,7 +275,6 @@ shard_report app_replica::report() {
   r.status = replica.status.value_or(shard_status{});
   r.is_stopped = !r.status.restore.is_unfinished && r.status.is_stopped(replica.agreement.lineage);
   r.has_schema_conflict = shard_.incompatibility().code != error_code::ok;
-  r.problem = check_level(replica.agreement).message;
   if (r.status.restore.is_unfinished) {
     r.problem = unfinished_restore(app()->name, r.status.restore).message;
   }
@@ -307,10 +283,7 @@ shard_report app_replica::report() {
     r.problem = "waits for a worker to store the schema";
   }
   if (r.problem.empty() && r.status.schema_version < app()->version) {
-    r.problem = level_problem(app()->schema, replica.agreement.level);
-    inspect_work([&](const leader_work& work) {
-      if (r.problem.empty()) r.problem = work.schema_problem();
-    });
+    inspect_work([&](const leader_work& work) { r.problem = work.schema_problem(); });
   }
   if (r.problem.empty() && r.clock.time_ms == 0) {
     r.problem = "cluster time is unknown: it needs two connected voters whose clocks agree";

@@ -84,7 +84,6 @@ class app_replica final : public shard_gate {
   std::atomic<bool> is_declared_{false};
   std::chrono::steady_clock::time_point next_warning_;
   std::uint64_t next_slow_warning_ms_ = 0;
-  bool has_warned_of_level_ = false;
   mutable std::mutex mutex_;
   app_counters counters_;
   std::mutex workers_mutex_;

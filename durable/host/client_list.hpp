@@ -1,9 +1,9 @@
 // client_list: serves a native client's list of a resharded app. Independent of which apps those
 // are.
 //
-// A client asks the shards that it knows, and merges their pages. After an app has grown from two
-// shards to four, the first two still respond, and a client of 0.3.0 does not check the count. So
-// shard 0 responds for the whole app, and the others with an empty page. That suits every count.
+// A client asks each shard, on any node, and merges their pages. On a node of 0.6.0, shard 0 of
+// such an app responds for the whole app, and the others with an empty page. All nodes must divide
+// the keys in the same way, or a list during a rolling upgrade would miss or repeat some.
 #pragma once
 
 #include <cstdint>

@@ -10,14 +10,11 @@
 #include "actors/logging.hpp"
 #include "cluster/directory/app_table.hpp"
 #include "cluster/directory/cluster_directory.hpp"
-#include "cluster/directory/level_check.hpp"
 #include "cluster/placement/planner/app_plan.hpp"
 #include "cluster/placement/wording.hpp"
-#include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "codec/status_texts.hpp"
 #include "durable/api/declaration_warnings.hpp"
-#include "durable/encoding/start_signal.hpp"
 #include "durable/host/app_replica.hpp"
 #include "durable/host/client_list.hpp"
 #include "durable/host/worker_host.hpp"
@@ -411,30 +408,6 @@ void app_on_node::send_to_owner(std::uint32_t shard, const actor_address* actor,
 
 void app_on_node::propose(std::uint32_t shard, const shard_command& command,
                           const propose_options& options, completion done) {
-  // An older replica would reject it with another text, which looks like a faulty processor.
-  const auto needs = level_of(command);
-  if (needs > codec::level_of(codec::feature::shards) && needs > node_.facts->nodes->agreed()) {
-    return done(raft::unexpected(
-        error{error_code::refused,
-              "this operation needs feature level " + std::to_string(static_cast<int>(needs)) +
-                  ". Upgrade every node, then run troupectl finish-upgrade",
-              {}}));
-  }
-  const auto* const call = std::get_if<call_command>(&command);
-  if (call != nullptr && !signal_after_start(call->name).empty() &&
-      !codec::supports(node_.facts->nodes->agreed(), codec::feature::start_signals)) {
-    return done(raft::unexpected(
-        error{error_code::refused,
-              needs_level_message(codec::feature::start_signals, "a start with a signal"),
-              {}}));
-  }
-  if (call != nullptr && is_start_again(call->name) &&
-      !codec::supports(node_.facts->nodes->agreed(), codec::feature::key_reuse)) {
-    return done(raft::unexpected(
-        error{error_code::refused,
-              needs_level_message(codec::feature::key_reuse, "reusing a run's key"),
-              {}}));
-  }
   // It is meant for every shard, so it must not succeed on only some.
   if (actor_in(command) == nullptr) {
     if (may_be_outdated()) return done(raft::unexpected(being_resharded(app_->name)));
@@ -512,8 +485,7 @@ std::string app_on_node::problem() const {
            " shards, but this program has " + std::to_string(app_->shard_count) +
            "; allow that count with shards() or shards_max()";
   }
-  auto why = groups::check_placement_level(*node_.facts, "app '" + app_->name + "'");
-  return why.code == error_code::refused ? std::move(why.message) : obstacle;
+  return obstacle;
 }
 
 app_report app_on_node::report() const {

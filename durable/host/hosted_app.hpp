@@ -94,8 +94,7 @@ class hosted_app {
   virtual void fetch_schema(std::uint32_t shard, std::chrono::milliseconds timeout,
                             std::function<void(error)> done) = 0;
 
-  /// One attempt, forwarded to the shard's leader. Decode the response with decode_reply(). Below
-  /// feature level 2 it fails with refused.
+  /// One attempt, forwarded to the shard's leader. Decode the response with decode_reply().
   virtual void propose(std::uint32_t shard, const shard_command& command,
                        const propose_options& options, completion done) = 0;
   /// Served by this node's replica, or else by another node's. A poll_query with a `wait_ms` is
@@ -115,8 +114,8 @@ class hosted_app {
   /// The attempts and last errors of pending effects, which only their shards' leaders know. Takes
   /// the IDs of one page, of any shards, and ignores those beyond page_items_max. Asks the other
   /// nodes for up to a second, unless this one leads all those shards. `done` is called once, on
-  /// any thread, with the effects by ID. One is missing if its leader has not responded or runs an
-  /// older release: show its progress as unknown. One that has ended has 0 attempts.
+  /// any thread, with the effects by ID. One is missing if its leader has not responded: show its
+  /// progress as unknown. One that has ended has 0 attempts.
   virtual void progress_of_effects(
       const std::vector<std::uint64_t>& /*ids*/,
       const std::function<void(std::map<std::uint64_t, effect_progress>)>& done) {

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <atomic>
 
-#include "cluster/directory/level_check.hpp"
-#include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "durable/host/shard_gate.hpp"
 #include "groups/processing/processor_host.hpp"
@@ -24,18 +22,13 @@ std::shared_ptr<const app_definition> app_without_actors(const std::string& name
 class store_replica final : public hosted_store, public shard_gate, private store_listener {
  public:
   store_replica(const std::string& group, const host_services& node, const store_maker& make)
-      : shard_gate(app_without_actors(group), group, "a TTL, watch, transaction or idempotency key",
-                   node, shared_capacity(node)),
-        facts_(node.facts),
+      : shard_gate(app_without_actors(group), group, node, shared_capacity(node)),
         store_(make(*this)) {}
 
   /// Keeps this object alive.
   std::shared_ptr<processor> store() { return {shared_from_this(), store_.get()}; }
 
   void call(call_command command, const propose_options& options, completion done) override {
-    if (auto why = level_rejection(); why.code != error_code::ok) {
-      return done(raft::unexpected(std::move(why)));
-    }
     propose(std::move(command), options, std::move(done));
   }
 
@@ -65,9 +58,6 @@ class store_replica final : public hosted_store, public shard_gate, private stor
 
   screened screen_command(raft::bytes command, const std::string& user) override {
     if (!needs_stamp(command.view())) return command;
-    if (auto why = level_rejection(); why.code != error_code::ok) {
-      return raft::unexpected(std::move(why));
-    }
     return shard_gate::screen_command(std::move(command), user);
   }
   screened screen_query(raft::bytes request, const std::string& /*user*/) override {
@@ -103,16 +93,6 @@ class store_replica final : public hosted_store, public shard_gate, private stor
   [[nodiscard]] std::string not_ready() const override { return {}; }
 
  private:
-  /// Checked before forwarding, because a leader of an older release has no gate.
-  [[nodiscard]] error level_rejection() const {
-    auto why = check_level(view().agreement);
-    if (why.code != error_code::no_leader) return why;
-    // If every node supports the level, the leader's gate holds the command until it is agreed.
-    const bool is_supported =
-        codec::supports(groups::reachable_level(*facts_), codec::feature::shards);
-    return is_supported ? error{} : why;
-  }
-
   [[nodiscard]] bool may_wait(const poll_query& query) const override {
     // The store rejects a longer name at once, and the poll table must not keep it.
     constexpr std::size_t name_bytes_max = 8'192;
@@ -134,7 +114,6 @@ class store_replica final : public hosted_store, public shard_gate, private stor
   }
   void leadership_changed(bool is_leading) override { set_leading(is_leading); }
 
-  const std::shared_ptr<const groups::node_facts> facts_;
   const std::unique_ptr<processor> store_;
   std::atomic<bool> is_recording_{false};
 };

@@ -48,7 +48,7 @@ class deleting_store {
   [[nodiscard]] virtual bool only_deletes(std::string_view command) const = 0;
 };
 
-/// See hosted_app. Requests are trusted, and fail with refused below feature level 2.
+/// See hosted_app. Requests are trusted.
 class hosted_store {
  public:
   virtual ~hosted_store() = default;

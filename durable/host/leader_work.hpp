@@ -36,7 +36,6 @@ class leader_work {
   leader_work& operator=(const leader_work&) = delete;
   ~leader_work() = default;
 
-  void set_level(codec::group_level level) { driver_.set_level(level); }
   /// Returns the cluster time at which to call it again, unless an input comes first.
   std::uint64_t run(const shard_status& status, std::uint32_t active_version, std::uint64_t now_ms);
   [[nodiscard]] const effect_schedule& effects() const { return driver_.effects(); }

@@ -6,8 +6,6 @@
 #include "actors/contained.hpp"
 #include "actors/deadline.hpp"
 #include "actors/logging.hpp"
-#include "cluster/directory/level_check.hpp"
-#include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "durable/host/hosted_app.hpp"
 #include "groups/time/clock_exchange.hpp"
@@ -27,10 +25,9 @@ shared_capacity::shared_capacity(const host_services& node)
       polls(std::make_shared<poll_places>(waiting_polls_max, node.client_memory)) {}
 
 shard_gate::shard_gate(std::shared_ptr<const app_definition> app, std::string group,
-                       std::string feature, host_services node, shared_capacity shared)
+                       host_services node, shared_capacity shared)
     : app_(std::move(app)),
       group_(std::move(group)),
-      feature_(std::move(feature)),
       node_(std::move(node)),
       shared_(std::move(shared)),
       node_clock_(node_.time),
@@ -130,10 +127,11 @@ bool shard_gate::hold_query(const raft::bytes& request, const query_options& opt
 
 error shard_gate::stamp(std::vector<raft::bytes>& commands) {
   std::unique_lock lock(mutex_);
-  const auto agreement = view_.agreement;
+  const bool is_live = view_.is_live();
+  const auto lineage = view_.agreement.lineage;
   lock.unlock();
-  if (auto why = check_level(agreement); why.code != error_code::ok) return why;
-  const leader_stamp now{cluster_time_ms(), agreement.lineage};
+  if (!is_live) return {error_code::no_leader, group_ + ' ' + std::string(not_live_text), {}};
+  const leader_stamp now{cluster_time_ms(), lineage};
   if (now.time_ms == 0) return {error_code::no_leader, "cluster time is unknown", {}};
   for (auto& command : commands) {
     if (!needs_stamp(command.view())) continue;
@@ -167,12 +165,6 @@ bool shard_gate::finishes_deletion(std::string_view command) const {
   const auto replica = view();
   return !replica.is_leading ||
          (replica.status && replica.status->next_tick_ms == replica.status->now_ms);
-}
-
-error shard_gate::check_level(const codec::agreement& agreement) const {
-  return codec::supports(agreement.level, codec::feature::shards)
-             ? error{}
-             : groups::check_placement_level(*node_.facts, feature_);
 }
 
 groups::clock_reading shard_gate::read_clock() {
@@ -247,9 +239,7 @@ std::uint64_t shard_gate::take_turn() {
   const auto replica = view();
   const auto monotonic_ms = groups::read_local_time().monotonic_ms;
   const auto cluster_ms = cluster_time_ms();
-  if (codec::supports(replica.agreement.level, codec::feature::shards)) {
-    node_clock_->want_samples(cluster_ms == 0);
-  }
+  node_clock_->want_samples(cluster_ms == 0);
   const auto poll_ms = polls_->run(monotonic_ms);
   const auto driver_ms = drive(replica, cluster_ms);
   return std::min(poll_ms == never_ms ? never_ms : poll_ms - std::min(poll_ms, monotonic_ms),
@@ -266,11 +256,8 @@ std::uint64_t shard_gate::drive(const replica_view& replica, std::uint64_t now_m
   const std::lock_guard lock(work_mutex_);
   if (!replica.is_leading || replica.drivers != work_driver_) work_.reset();
   due_ms_ = never_ms;
-  const auto watched = replica.is_leading ? monitor() : nullptr;
-  if (!watched || !replica.status ||
-      !codec::supports(replica.agreement.level, codec::feature::shards)) {
-    return never_ms;
-  }
+  const auto watched = replica.may_work() ? monitor() : nullptr;
+  if (!watched) return never_ms;
   if (now_ms == 0) return groups::node_clock::recheck_ms;
   if (!work_) {
     work_.emplace(services_for_leader(), *loop_, *shared_.effects, replica.agreement.lineage);
@@ -278,7 +265,6 @@ std::uint64_t shard_gate::drive(const replica_view& replica, std::uint64_t now_m
   }
   const bool may_upgrade = !app_->has_workers && replica.status->schema_version < app_->version;
   const auto active = may_upgrade ? watched->facts().version.active : app_->version;
-  work_->set_level(replica.agreement.level);
   const auto wake_ms = work_->run(status_for_driver(replica), active, now_ms);
   // A new active version sends no notice. Only the first schema is urgent.
   due_ms_ = may_upgrade ? 0 : wake_ms;

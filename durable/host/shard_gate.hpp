@@ -9,8 +9,10 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "actors/loop_actor.hpp"
+#include "codec/group_level.hpp"
 #include "durable/host/effect_pool.hpp"
 #include "durable/host/host_services.hpp"
 #include "durable/host/leader_work.hpp"
@@ -35,9 +37,8 @@ struct shared_capacity {
 /// Create it with std::make_shared.
 class shard_gate : public groups::request_gate, public std::enable_shared_from_this<shard_gate> {
  public:
-  /// `feature` is what needs feature level 2, for the error below it.
-  shard_gate(std::shared_ptr<const app_definition> app, std::string group, std::string feature,
-             host_services node, shared_capacity shared);
+  shard_gate(std::shared_ptr<const app_definition> app, std::string group, host_services node,
+             shared_capacity shared);
 
   [[nodiscard]] const std::string& group_name() const { return group_; }
   /// Starts the background work, which needs a stop().
@@ -71,7 +72,15 @@ class shard_gate : public groups::request_gate, public std::enable_shared_from_t
     codec::agreement agreement{};
     std::uint64_t drivers = 0;  ///< rises whenever the driver must start over
     bool is_leading = false;
+
+    /// False until the replica has applied the entry of the oldest live level: its group is new, or
+    /// it is replaying what an earlier release has stored. Until then it stamps no command, drives
+    /// no work and gives workers no turns, so none of that code has to ask for a lower level.
+    [[nodiscard]] bool is_live() const { return agreement.level >= codec::oldest_live_level; }
+    /// Whether the replica runs the driver and gives workers their turns.
+    [[nodiscard]] bool may_work() const { return is_leading && status && is_live(); }
   };
+  static constexpr std::string_view not_live_text = "waits for its group's feature level";
 
   // From the processor's hooks.
   void set_leading(bool is_leading);
@@ -89,7 +98,6 @@ class shard_gate : public groups::request_gate, public std::enable_shared_from_t
   [[nodiscard]] std::shared_ptr<actors::apply_monitor> monitor() const;
   /// Calls `read` between two turns of the driver, if this replica runs one. From any thread.
   void inspect_work(const std::function<void(const leader_work&)>& read) const;
-  [[nodiscard]] error check_level(const codec::agreement& agreement) const;
 
   [[nodiscard]] virtual bool may_wait(const poll_query& query) const;
   /// `replica` has a status.
@@ -109,7 +117,6 @@ class shard_gate : public groups::request_gate, public std::enable_shared_from_t
 
   const std::shared_ptr<const app_definition> app_;
   const std::string group_;
-  const std::string feature_;
   const host_services node_;
   const shared_capacity shared_;
   const std::shared_ptr<groups::node_clock> node_clock_;

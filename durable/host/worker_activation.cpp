@@ -4,7 +4,6 @@
 
 #include "actors/gather.hpp"
 #include "actors/logging.hpp"
-#include "codec/feature.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/host/worker_host.hpp"
 #include "durable/shard/types/removed_types.hpp"
@@ -19,24 +18,16 @@ std::uint32_t worker_host::pin_of(std::uint32_t shard) const {
 }
 
 void worker_host::versions(std::function<void(raft::expected<versions_reply, error>)> done) const {
-  const bool has_history = supports(codec::feature::activations);
-  const auto query = has_history ? shard_query(versions_query{}) : schema_query{};
-  node_.query(group_of(0), raft::bytes(encode(query)), {},
-              [has_history, done = std::move(done)](const result& r) {
+  node_.query(group_of(0), raft::bytes(encode(versions_query{})), {},
+              [done = std::move(done)](const result& r) {
                 if (!r) return done(raft::unexpected(r.error()));
-                const auto bytes = r->data.view();
-                if (has_history) return done(decode_reply<versions_reply>(bytes));
-                if (bytes.empty()) return done(versions_reply{});
-                const auto stored = decode_schema(bytes);
-                if (!stored) return done(raft::unexpected(stored.error()));
-                done(versions_reply{stored->version, {{stored->version, std::string(bytes)}}});
+                done(decode_reply<versions_reply>(r->data.view()));
               });
 }
 
 void worker_host::check_unused_types(const versions_reply& stored, const schema& next,
                                      std::function<void(error)> done) const {
   const actors::gather<error> all(std::move(done));
-  if (!supports(codec::feature::type_removal)) return;
   const auto newest = decode_schema(stored.schemas.rbegin()->second).value();
   const auto active = decode_schema(stored.schemas.at(stored.active)).value();
   const auto current = with_removed_parts(newest, active);
@@ -61,8 +52,7 @@ void worker_host::check_unused_types(const versions_reply& stored, const schema&
 }
 
 void worker_host::send_proposal(shard_request sent, completion done) const {
-  if (sent.shard != 0 || shard_count_ == 1 || operation_of(sent.bytes) != operation::declare ||
-      !supports(codec::feature::type_removal)) {
+  if (sent.shard != 0 || shard_count_ == 1 || operation_of(sent.bytes) != operation::declare) {
     return send(std::move(sent), std::move(done));
   }
   versions([self = shared_from_this(), sent, done](const auto& stored) {
@@ -95,11 +85,6 @@ class worker_host::pending_activation : public std::enable_shared_from_this<pend
   }
 
   void start() {
-    if (!host_->supports(codec::feature::activations)) {
-      return refuse(
-          "activating a version needs feature level 4. Upgrade every node, then run "
-          "troupectl finish-upgrade");
-    }
     host_->versions([self = shared_from_this()](raft::expected<versions_reply, error> all) {
       if (!all) return self->fail(all.error());
       if (all->schemas.empty()) return self->refuse("no worker has registered the app yet");
@@ -149,15 +134,11 @@ class worker_host::pending_activation : public std::enable_shared_from_this<pend
   void describe(const schema& current, const schema& wanted) {
     const auto newest = decode_schema(stored_.schemas.rbegin()->second).value();
     const bool goes_back = version_ < newest.version;
-    const auto rule = host_->removal_rule();
-    auto why =
-        goes_back ? check_going_back(newest, wanted, rule) : check_compatible(newest, wanted, rule);
+    auto why = goes_back ? check_going_back(newest, wanted, removals::allowed)
+                         : check_compatible(newest, wanted, removals::allowed);
     if (why.code != error_code::ok) return fail(std::move(why));
-    outcome_.may_lose_data = goes_back && !host_->supports(codec::feature::lossless_going_back);
     outcome_.lacked = lacked_parts(wanted, newest);
-    if (!goes_back || outcome_.may_lose_data) {
-      outcome_.shortened = shortened_lifetimes(current, wanted);
-    }
+    if (!goes_back) outcome_.shortened = shortened_lifetimes(current, wanted);
     count_later_runs();
   }
 

@@ -3,11 +3,8 @@
 #include <atomic>
 
 #include "actors/gather.hpp"
-#include "codec/feature.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/host/worker_host.hpp"
-#include "durable/ownership.hpp"
-#include "durable/shard/types/result_check.hpp"
 #include "durable/shard/types/worker_versions.hpp"
 #include "durable/workers/engine_choice.hpp"
 
@@ -20,12 +17,12 @@ constexpr std::string_view registration_part = "#registration ";
 constexpr std::uint64_t enrolment_ms = 10'000;
 
 /// With the stored schema of the same version, or else with the newest.
-error compare_with_stored(const registration& own, const versions_reply& all, removals rule) {
+error compare_with_stored(const registration& own, const versions_reply& all) {
   const auto same = all.schemas.find(own.schema.version);
   const auto& bytes = same != all.schemas.end() ? same->second : all.schemas.rbegin()->second;
   const auto stored = decode_schema(bytes);
   if (!stored) return stored.error();
-  auto conflict = check_compatible(*stored, own.schema, rule);
+  auto conflict = check_compatible(*stored, own.schema, removals::allowed);
   if (conflict.code != error_code::ok) return conflict;
   if (same == all.schemas.end() || bytes == own.encoded_schema) return {};
   return {error_code::invalid_argument,
@@ -94,16 +91,15 @@ void worker_host::retry(const std::shared_ptr<enrolment>& e, const error& why,
 void worker_host::compare(const std::shared_ptr<enrolment>& e) {
   versions([self = shared_from_this(), e](const raft::expected<versions_reply, error>& all) {
     if (!all) return self->retry(e, all.error(), [self, e] { self->compare(e); });
-    const auto level = self->node_.facts->nodes->agreed();
-    auto too_new = check_separators_at(e->app->schema, level);
-    if (too_new.code == error_code::ok) too_new = check_tables_at(e->app->schema, level);
-    if (too_new.code != error_code::ok) return self->conclude(*e, too_new);
-    if (e->app->has_live_runs && !may_have_live_runs(e->app->schema.version, *all,
-                                                     self->supports(codec::feature::live_runs))) {
+    const bool lacks_live_runs = needs_earlier_engine(*e->app);
+    if (lacks_live_runs && is_new_version(e->app->schema.version, *all)) {
+      return self->conclude(*e, live_runs_required(e->app->schema));
+    }
+    if (e->app->has_live_runs && !may_have_live_runs(e->app->schema.version, *all)) {
       e->app = e->app->without_live_runs;
     }
     if (all->schemas.empty()) return self->declare_first(e, 0);
-    const auto conflict = compare_with_stored(*e->app, *all, self->removal_rule());
+    const auto conflict = compare_with_stored(*e->app, *all);
     // A worker that is already running must still be able to return its results.
     if (e->app->schema.version < all->active && !e->from.is_running &&
         !(e->from.keeps_runs && e->app->has_live_runs)) {
@@ -112,7 +108,7 @@ void worker_host::compare(const std::shared_ptr<enrolment>& e) {
     const auto& [newest, stored] = *all->schemas.rbegin();
     // A running worker with another schema is the one that is being replaced.
     if (e->from.is_development && !e->from.is_running && e->app->schema.version == newest &&
-        all->active == newest && self->supports(codec::feature::activations)) {
+        all->active == newest && !lacks_live_runs) {
       return self->change_schema(e, decode_schema(stored).value(), conflict);
     }
     if (conflict.code != error_code::ok || e->app->schema.version <= newest) {
@@ -161,10 +157,10 @@ void worker_host::stand_by(const std::shared_ptr<enrolment>& e, const error& con
 
 /// Shard 0 is first; see relay::declare().
 void worker_host::declare_first(const std::shared_ptr<enrolment>& e, std::uint32_t shard) {
-  declare_command declare{e->app->encoded_schema, {shard, shard_count_}};
-  if (supports(codec::feature::activations) || e->app->has_live_runs) {
-    declare.by = {e->from.account, e->from.worker, false, {}, e->is_extension};
-  }
+  const declare_command declare{
+      e->app->encoded_schema,
+      {shard, shard_count_},
+      activation_request{e->from.account, e->from.worker, false, {}, e->is_extension}};
   send({0, shard, false, encode(declare)}, [self = shared_from_this(), e, shard](const result& r) {
     const bool is_stopped = !r && r.error().code == error_code::refused;
     if (is_stopped && e->is_extension && e->outcome.change.empty()) return self->conclude(*e, {});

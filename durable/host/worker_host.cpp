@@ -7,8 +7,8 @@
 #include "actors/deadline.hpp"
 #include "actors/gather.hpp"
 #include "actors/logging.hpp"
-#include "codec/feature.hpp"
 #include "codec/group_name.hpp"
+#include "durable/encoding/value_reader.hpp"
 #include "durable/protocol_fields.hpp"
 #include "groups/time/clock_exchange.hpp"
 
@@ -21,6 +21,7 @@ constexpr std::string_view workers_part = "#workers ";
 constexpr std::chrono::milliseconds take_timeout{take_wait_ms + 1'000};
 constexpr std::chrono::seconds result_timeout{5};
 constexpr int query_repeats_max = 8;
+constexpr std::uint64_t old_sdk_warning_ms = 60'000;
 
 std::uint64_t ms_of(std::chrono::steady_clock::time_point time) {
   return static_cast<std::uint64_t>(time.time_since_epoch() / std::chrono::milliseconds{1});
@@ -50,10 +51,6 @@ std::uint64_t worker_host::steady_ms() {
   return ms_of(std::chrono::steady_clock::now());
 }
 
-bool worker_host::supports(codec::feature wanted) const {
-  return codec::supports(node_.facts->nodes->agreed(), wanted);
-}
-
 std::vector<std::uint64_t> worker_host::all_nodes() const {
   std::vector<std::uint64_t> all{node_.facts->self.value()};
   for (const auto& other : node_.nodes->others()) all.push_back(other.node.value());
@@ -65,20 +62,29 @@ std::string worker_host::group_of(std::uint32_t shard) const {
 }
 
 void worker_host::start(caf::actor_system& system) {
-  auto respond = [weak = weak_from_this()](const raft::bytes& request, completion done) {
+  auto respond = [weak = weak_from_this(),
+                  quiet_until_ms = std::make_shared<std::atomic<std::uint64_t>>(0)](
+                     const raft::bytes& request, completion done) {
     const auto self = weak.lock();
     if (!self) return done(host_is_stopping());
-    const bool has_details = self->supports(codec::feature::worker_details);
     if (request.size() == 0) {
-      auto report = self->report();
-      report.has_details = has_details;
-      return done(response{raft::bytes(encode_take(report)), {}, {}});
+      return done(response{raft::bytes(encode_take(self->report())), {}, {}});
     }
     auto sent = decode_take<take_request>(request.view());
     if (!sent) return done(raft::unexpected(sent.error()));
-    self->take(*std::move(sent), [has_details, done = std::move(done)](auto reply) {
+    // A node of 0.6.0 still accepts such a worker, which must not get runs that it cannot replay.
+    if (sent->has_live_runs && sent->sdk_level < oldest_sdk_level) {
+      auto why = sdk_is_too_old();
+      // That node does not pass the error on.
+      if (const auto now_ms = steady_ms(); now_ms >= *quiet_until_ms) {
+        *quiet_until_ms = now_ms + old_sdk_warning_ms;
+        actors::log_warning("app {}: worker {} at node {} gets no work: {}", self->app_,
+                            printable(sent->worker), sent->node, why.message);
+      }
+      return done(raft::unexpected(std::move(why)));
+    }
+    self->take(*std::move(sent), [done = std::move(done)](auto reply) {
       if (!reply) return done(raft::unexpected(reply.error()));
-      if (!has_details) (*reply).shards = 0;
       done(response{raft::bytes(encode_take(*reply)), {}, {}});
     });
   };
@@ -314,7 +320,6 @@ void worker_host::ask(std::uint64_t node, take_request request, take_callback do
 std::uint64_t worker_host::step(std::uint64_t now_ms) {
   if (now_ms >= nodes_until_ms_) {
     nodes_ = all_nodes();
-    level_ = node_.facts->nodes->agreed();
     nodes_until_ms_ = now_ms + take_wait_ms / 4;
   }
   std::vector<std::function<void()>> calls;  // after leaving the lock
@@ -327,7 +332,6 @@ std::uint64_t worker_host::step(std::uint64_t now_ms) {
   };
   waiting_calls::replies ready;
   std::unique_lock lock(mutex_);
-  relay_.set_level(level_);
   auto handed = dispatcher_.take_output(now_ms);
   auto relayed = relay_.take_output(nodes_, now_ms);
   for (auto& [id, reply] : handed.takes) finish(takes_, id, reply);

@@ -18,7 +18,6 @@
 #include <vector>
 
 #include "actors/loop_actor.hpp"
-#include "codec/feature.hpp"
 #include "durable/encoding/json.hpp"
 #include "durable/host/host_services.hpp"
 #include "durable/workers/relay.hpp"
@@ -50,7 +49,6 @@ struct activation_outcome {
   std::vector<std::string> lacked{};
   std::vector<std::string> shortened{};
   std::uint64_t later_runs = 0;  ///< unfinished, and of a later version
-  bool may_lose_data = false;    ///< it goes back below level 5
 };
 
 class worker_host;
@@ -99,12 +97,6 @@ class worker_host : public std::enable_shared_from_this<worker_host> {
   /// Asks all nodes. `done` gets the registration's JSON, which is empty if none has it.
   void fetch(const std::string& key, std::function<void(std::string)> done) const;
   void fetch(const schema& of, std::function<void(std::string)> done) const;
-  /// By the level that the cluster has agreed on.
-  [[nodiscard]] bool supports(codec::feature wanted) const;
-  /// For JSON that is to be stored.
-  [[nodiscard]] fidelity stored_fidelity() const {
-    return supports(codec::feature::exact_json) ? fidelity::exact : fidelity::plain;
-  }
   [[nodiscard]] std::shared_ptr<worker_presence> presence_of(const std::string& worker);
   /// Returns a function to call if the worker no longer waits.
   std::function<void()> exchange(worker_exchange request, exchange_callback done);
@@ -123,7 +115,6 @@ class worker_host : public std::enable_shared_from_this<worker_host> {
 
   // For operators.
 
-  /// Below level 4, it has only the active version.
   void versions(std::function<void(raft::expected<versions_reply, error>)> done) const;
   /// Makes a version active that is stored, or that a connected worker has. Errors: refused;
   /// invalid_argument if it conflicts with the stored schema; outcome_unknown, to be repeated.
@@ -173,9 +164,6 @@ class worker_host : public std::enable_shared_from_this<worker_host> {
                   int repeats_max, completion done);
   void read_shard(pending_reads reads, consistency level) const;
 
-  [[nodiscard]] removals removal_rule() const {
-    return supports(codec::feature::type_removal) ? removals::allowed : removals::forbidden;
-  }
   /// Asks all shards whether a type that activating `next` removes has an actor. Each shard checks
   /// that again, but by then the others may have activated the version.
   void check_unused_types(const versions_reply& stored, const schema& next,
@@ -231,8 +219,7 @@ class worker_host : public std::enable_shared_from_this<worker_host> {
 
   // Only the loop uses these.
   std::vector<std::uint64_t> nodes_;
-  codec::group_level level_ = codec::group_level::level_0;
-  std::uint64_t nodes_until_ms_ = 0;  ///< when both are read again
+  std::uint64_t nodes_until_ms_ = 0;  ///< when they are read again
   std::uint64_t quiet_until_ms_ = 0;  ///< no warning is logged before
 
   actors::loop_actor loop_{"workers", actors::loop_actor::runs::on_io_threads};

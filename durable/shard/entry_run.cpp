@@ -6,7 +6,6 @@
 
 #include "codec/checksum.hpp"
 #include "codec/feature.hpp"
-#include "durable/reply_texts.hpp"
 #include "durable/shard/handlers/call_record.hpp"
 #include "durable/shard/handlers/live_runs.hpp"
 #include "durable/shard/queues/backlogs.hpp"
@@ -194,7 +193,7 @@ reply entry_run::operator()(const declare_command& declare) {
 }
 
 reply entry_run::operator()(const turn_done_command& done) {
-  if (!w_.mode.has_workers) return reply::refused(std::string(no_workers_text));
+  if (!w_.mode.has_workers) return reply::refused("the app has no workers");
   auto sent = decode_turns<finished_turns>(done.turns);
   if (!sent) return failed_reply(std::move(sent).error());
   begin_writing();

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "durable/reply_texts.hpp"
 #include "durable/shard/handlers/journal_pages.hpp"
 #include "durable/shard/handlers/turn_reads.hpp"
 #include "durable/shard/handlers/worker_tables.hpp"
@@ -36,7 +35,7 @@ class query_run {
       const auto page = read_journal_page(scope_, *search->journal);
       return page ? reply::ok(encode_journal_page(*page)) : failed_reply(page.error());
     }
-    if (!scope_.mode.has_workers) return reply::refused(std::string(no_workers_text));
+    if (!scope_.mode.has_workers) return reply::refused("the app has no workers");
     if (!search) return failed_reply(search.error());
     if (!search->tables.empty()) return reply::ok(encode_turns(read_tables(scope_, *search)));
     if (search->query && scope_.shard.status.schema_version == 0) {

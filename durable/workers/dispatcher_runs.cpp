@@ -53,7 +53,6 @@ bool dispatcher::serves_runs(const take_request& request, const work_audience& a
   const auto queue = audience.work.queue;
   const auto version = version_of_queue(queue);
   if (!request.has_live_runs || (is_held_queue(queue) && request.version < version)) return false;
-  if (request.sdk_level < sdk_level_of_queue(queue)) return false;
   if (version == request.version) return is_active || request.keeps_runs;
   const auto keeps_them = [&](const auto& one) {
     return one.second.version == version && one.second.keeps_runs && one.second.is_serving() &&

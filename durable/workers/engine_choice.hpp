@@ -5,12 +5,19 @@
 #include <cstdint>
 
 #include "durable/protocol.hpp"
+#include "durable/workers/registration.hpp"
 
 namespace troupe::durable {
 
-/// The engine belongs to a version, and every later version has it too. `is_supported`: the
-/// cluster has feature::live_runs.
-[[nodiscard]] bool may_have_live_runs(std::uint32_t version, const versions_reply& all,
-                                      bool is_supported);
+/// Whether it is above every stored version.
+[[nodiscard]] bool is_new_version(std::uint32_t version, const versions_reply& all);
+
+/// The engine belongs to a version, and every later version has it too.
+[[nodiscard]] bool may_have_live_runs(std::uint32_t version, const versions_reply& all);
+
+/// Whether it has workflows, but no live runs. The earlier engine only finishes the runs that it
+/// has, so a new version with such a registration gets the error live_runs_required().
+[[nodiscard]] bool needs_earlier_engine(const registration& app);
+[[nodiscard]] error live_runs_required(const schema& described);
 
 }  // namespace troupe::durable

@@ -48,11 +48,6 @@ namespace {
 constexpr std::size_t problems_max = 100;
 constexpr std::uint64_t exchange_wait_ms_max = 10'000;
 
-/// Spans need level 4, as exact JSON does.
-bool may_store_spans(fidelity detail) {
-  return detail == fidelity::exact;
-}
-
 // ---- requests ----------------------------------------------------------------------------------
 
 turn_id turn_id_in(const nlohmann::json* text, const char* where) {
@@ -73,7 +68,7 @@ std::uint64_t span_in(const json_object& in, fidelity detail) {
   if (parsed.ec != std::errc{} || hex_of_number(span) != text) {
     in.fail("span", "must be 16 lowercase hexadecimal digits");
   }
-  return may_store_spans(detail) ? span : 0;
+  return detail == fidelity::exact ? span : 0;
 }
 
 /// Converts the results of one turn.
@@ -330,7 +325,7 @@ void append_item(std::string& out, const schema& active, const turn& of, const t
   add.number("attempt", &item == &of.items.front() ? of.attempt : 1);
   if (const auto parent = traceparent_in(item.trace); !parent.empty()) {
     add.text("traceparent", parent);
-    if (may_store_spans(detail) && is_sampled(item.trace)) add.json("wants_span", "true");
+    if (detail == fidelity::exact && is_sampled(item.trace)) add.json("wants_span", "true");
   }
   out += '}';
 }
@@ -342,8 +337,7 @@ bool has_retired_fields(const schema& active) {
 }
 
 /// Ends the turn before a later item that has no JSON form, or that would make it too long.
-void append_turn(std::string& out, const registration& app, const turn& read, fidelity detail,
-                 bool lists_changes) {
+void append_turn(std::string& out, const registration& app, const turn& read, fidelity detail) {
   const auto& actor = read.basis.actor;
   const auto type = find_actor(app.schema, actor.type);
   if (!type) throw bad_member{type.error()};
@@ -370,8 +364,10 @@ void append_turn(std::string& out, const registration& app, const turn& read, fi
       has_retired_fields(app.schema)) {
     add.value("state_with_retired", (*type)->state, read.state, retired_fields::stored);
   }
-  if (read.tables_stamp != 0) add.text("stamp", hex_of_number(read.tables_stamp));
-  if (read.tables_stamp != 0 && lists_changes) add.json("lists_changes", "true");
+  if (read.tables_stamp != 0) {
+    add.text("stamp", hex_of_number(read.tables_stamp));
+    add.json("lists_changes", "true");
+  }
   add.number("timeout_ms", timeout_in(app.timeouts, actor.type));
   add.json("items", "[");
   for (const auto& item : read.items) {
@@ -451,8 +447,7 @@ std::uint64_t lease_in(const std::string& id) {
 }
 
 written_exchange write_exchange(const registration& app, const exchange_reply& reply,
-                                const std::vector<std::string>& problems, fidelity detail,
-                                bool lists_changes) {
+                                const std::vector<std::string>& problems, fidelity detail) {
   written_exchange out{R"({"turns":[)"};
   auto& json = out.json;
   for (const auto& read : reply.turns) {
@@ -465,7 +460,7 @@ written_exchange write_exchange(const registration& app, const exchange_reply& r
         results.push_back({.how = result_kind::retry});
       } else if (before < json_output_bytes_max) {
         append_turn(json.append(json.back() == '[' ? "" : ","), app, allowed ? *allowed : read,
-                    detail, lists_changes);
+                    detail);
         continue;
       }
     } catch (const bad_member& bad) {

@@ -37,6 +37,6 @@ struct written_exchange {
 
 written_exchange write_exchange(const registration& app, const exchange_reply& reply,
                                 const std::vector<std::string>& problems,
-                                fidelity detail = fidelity::plain, bool lists_changes = false);
+                                fidelity detail = fidelity::plain);
 
 }  // namespace troupe::durable

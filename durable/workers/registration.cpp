@@ -288,7 +288,7 @@ raft::expected<registration, error> parse_registration(const std::string& app,
     schema_reader(in, out).read();
     const auto json_schemas = in.object("json_schemas");
     for (const auto& [place, one] : json_schemas.members()) out.json_schemas[place] = one.dump();
-    // Other nodes must get the same schema from it, and those of level 3 reject the member.
+    // Other nodes must get the same schema from it.
     if (body.erase("live_runs") != 0) out.json = body.dump();
   } catch (const bad_member& bad) {
     return raft::unexpected(bad.why);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "codec/feature.hpp"
 #include "durable/ownership.hpp"
 #include "durable/shard/storage/limits.hpp"
 
@@ -59,10 +58,6 @@ void relay::exchange(std::uint64_t id, worker_exchange request, std::uint64_t no
   if (!request.finished.empty() && committing_bytes_ > committing_bytes_max) {
     return reject(error_code::overloaded, "too many results wait to commit");
   }
-  // A worker retries this error, because this node may be the last to learn of the level.
-  if (!request.served_types.empty() && !codec::supports(level_, codec::feature::served_types)) {
-    return reject(error_code::unreachable, "types: needs feature level 5");
-  }
   sessions_.try_emplace(request.worker);
   auto& own = changed_session(request.worker);
   if (own.app && own.app->schema_hash != request.app->schema_hash) {
@@ -76,7 +71,6 @@ void relay::exchange(std::uint64_t id, worker_exchange request, std::uint64_t no
   own.account = std::move(request.account);
   own.held_bytes_max = request.held_bytes_max;
   own.keeps_runs = request.keeps_runs;
-  own.sdk_level = request.sdk_level;
   own.served_types = std::move(request.served_types);
   if ((own.blocked.ms == 0) != (request.blocked.ms == 0)) {
     for (auto& [node, to] : own.links) to.has_news = true;
@@ -281,8 +275,8 @@ void relay::declare(pending_declare wanted) {
            one.second.app->schema_hash == wanted.app->schema_hash;
   };
   if (std::ranges::any_of(declares_, is_same)) return;
-  declare_command command{wanted.app->encoded_schema, {wanted.shard, shard_count_}};
-  if (codec::supports(level_, codec::feature::activations)) command.by = wanted.by;
+  const declare_command command{
+      wanted.app->encoded_schema, {wanted.shard, shard_count_}, wanted.by};
   out_.proposals.push_back({++requests_, wanted.shard, false, encode(command)});
   declares_.emplace(requests_, std::move(wanted));
 }
@@ -304,10 +298,7 @@ void relay::taken(std::uint64_t id, raft::expected<take_reply, error> outcome,
   if (has_waited && is_out_of_step && (!outcome || outcome->turns.empty())) {
     from.paused_until_ms = now_ms + link_pause_ms;
   }
-  // Below level 4, a node only shows whether it leads any shard.
-  const bool leads = outcome && (outcome->newest_version != 0 || outcome->is_behind);
-  const auto shards = outcome && outcome->shards != 0 ? outcome->shards : shard_count_;
-  shards_by_node_[sent.mapped().node] = leads ? shards : 0;
+  shards_by_node_[sent.mapped().node] = outcome ? outcome->shards : 0;
   if (!outcome) return;
   // Behind a proxy, the worker's next exchange may have gone to another node, whose take has
   // replaced this one. Asking again would replace that in turn.
@@ -395,15 +386,13 @@ std::uint64_t relay::send(const std::string& worker, session& own, std::uint64_t
   request.version = own.app->schema.version;
   request.schema_hash = own.app->schema_hash;
   request.is_gone = own.is_gone;
-  if (codec::supports(level_, codec::feature::worker_details) || own.app->has_live_runs) {
-    request.held_bytes_max = own.held_bytes_max;
-    request.blocked = own.blocked;
-    request.is_superseded = own.superseded_by != 0;
-    request.has_live_runs = own.app->has_live_runs;
-    request.keeps_runs = own.keeps_runs;
-  }
+  request.held_bytes_max = own.held_bytes_max;
+  request.blocked = own.blocked;
+  request.is_superseded = own.superseded_by != 0;
+  request.has_live_runs = own.app->has_live_runs;
+  request.keeps_runs = own.keeps_runs;
   request.served_types = own.served_types;
-  if (codec::supports(level_, codec::feature::sdk_levels)) request.sdk_level = own.sdk_level;
+  request.sdk_level = oldest_sdk_level;
   takes_.emplace(++requests_, pending_take{worker, node});
   if (asks) {
     request.capacity = std::max(own.waiting->capacity, 1U);
@@ -411,10 +400,7 @@ std::uint64_t relay::send(const std::string& worker, session& own, std::uint64_t
     request.timeouts = own.app->timeouts;
     // The rules of a version that stands by may be why an operator has gone back from it.
     const bool is_active = own.active_version == 0 || own.active_version == request.version;
-    if (codec::supports(level_, codec::feature::checked_starts) && own.app->has_live_runs &&
-        is_active) {
-      request.checked_types = own.checked_types;
-    }
+    if (own.app->has_live_runs && is_active) request.checked_types = own.checked_types;
     to.waiting_take = requests_;
     to.asked_ms = now_ms;
     to.asked_for = own.waiting->id;

@@ -50,7 +50,6 @@ struct worker_exchange {
   bool keeps_runs = false;
   std::string checked_types{};  ///< see take_request
   std::string served_types{};   ///< likewise
-  std::uint32_t sdk_level = 0;  ///< likewise
 };
 
 struct exchange_reply {
@@ -86,9 +85,6 @@ class relay {
   static constexpr std::uint64_t cut_off_ms = 3'000;
 
   explicit relay(std::uint32_t shard_count) : shard_count_(shard_count) {}
-
-  /// The feature level that all nodes support.
-  void set_level(codec::group_level level) { level_ = level; }
 
   /// The ID comes back once in the output.
   void exchange(std::uint64_t id, worker_exchange request, std::uint64_t now_ms);
@@ -142,7 +138,6 @@ class relay {
     bool keeps_runs = false;
     std::string checked_types{};
     std::string served_types{};
-    std::uint32_t sdk_level = 0;
     std::uint32_t superseded_by = 0;
     std::uint32_t active_version = 0;
     std::uint64_t next_redirect_ms = 0;
@@ -204,7 +199,6 @@ class relay {
   std::map<std::uint64_t, std::uint32_t> shards_by_node_;  ///< led, by its last response
   std::uint64_t reachable_shards_ = 0;
   std::uint64_t incomplete_since_ms_ = never_ms;
-  codec::group_level level_{};
   std::size_t committing_bytes_ = 0;
   relay_output out_;
 };

@@ -108,9 +108,7 @@ void fields(auto& f, codec::is<turns_report> auto& m) {
   f("finished_ms", m.finished_ms);
   f("lost_turns", m.lost_turns);
   f("timed_out_turns", m.timed_out_turns);
-  const bool has_details = final_part(f, m.has_details && !(m.workers.empty() && m.shards.empty()));
-  f.set(m.has_details, has_details);
-  if (!has_details) return;
+  if (!final_part(f, !m.workers.empty() || !m.shards.empty())) return;
   for (auto& worker : m.workers) {
     f("schema_hash", worker.schema_hash);
     f("problem", worker.problem);
@@ -124,6 +122,13 @@ void fields(auto& f, codec::is<turns_report> auto& m) {
     f("lacked", shard.held.lacked);
     f("retry_error", shard.retry_error);
   }
+}
+
+error sdk_is_too_old() {
+  return {error_code::refused,
+          "sdk_level: must be at least " + std::to_string(oldest_sdk_level) +
+              " for an app with workflows; upgrade this worker's SDK to 0.6.0 or later",
+          {}};
 }
 
 std::uint64_t timeout_in(const std::vector<type_timeout>& timeouts, std::string_view type) {

@@ -27,6 +27,11 @@ inline constexpr std::size_t blocked_place_bytes_max = 256;
 inline constexpr std::size_t checked_types_bytes_max = 1024;
 inline constexpr std::size_t served_types_bytes_max = 2048;
 
+/// A worker with workflows must be able to replay the runs of this feature level.
+inline constexpr std::uint32_t oldest_sdk_level = 7;
+/// The error for one that cannot.
+[[nodiscard]] error sdk_is_too_old();
+
 struct type_timeout {
   std::string type{};
   std::uint64_t timeout_ms = 0;
@@ -63,19 +68,18 @@ struct take_request {
   std::uint64_t alone = 0;  ///< the lease that now runs alone on the worker
   bool is_gone = false;     ///< ends the worker's request that waits, and its presence
   std::uint64_t node = 0;   ///< to which the worker is connected
-  // A node below level 4 rejects these, unless they have their defaults.
   std::uint64_t held_bytes_max = 0;  ///< 0: held_bytes_default
   blocked_loop blocked{};
   bool is_superseded = false;  ///< it has been told so, and asks only for runs from now on
   bool has_live_runs = false;
   bool keeps_runs = false;     ///< it takes the runs of its version, even if that is not active
   bool only_own_runs = false;  ///< `capacity` only makes it wait
-  /// From level 5: the workflows whose starts and signals it checks, between commas, or "*".
+  /// The workflows whose starts and signals it checks, between commas, or "*".
   /// It counts only with a `capacity`.
   std::string checked_types{};
-  /// From level 5: the only types whose work it takes, between commas. Empty for all.
+  /// The only types whose work it takes, between commas. Empty for all.
   std::string served_types{};
-  /// From level 7: the highest level whose runs its SDK can replay. 0 if it does not say.
+  /// Its SDK can replay the runs up to this level. 0 if it does not say.
   std::uint32_t sdk_level = 0;
 };
 
@@ -87,7 +91,6 @@ struct take_reply {
   std::uint32_t newest_version = 0;
   bool is_behind = false;     ///< the worker's version is to become active in one
   bool has_conflict = false;  ///< one has the worker's version with another schema
-  // A node below level 4 rejects these, unless `shards` is 0.
   std::uint32_t shards = 0;
   std::uint32_t active_version = 0;
 };
@@ -98,7 +101,6 @@ struct worker_report {
   std::uint32_t version = 0;
   std::uint64_t running_turns = 0;
   std::uint64_t node = 0;  ///< to which it is connected
-  // See turns_report::has_details.
   std::uint64_t schema_hash = 0;
   std::string problem{};  ///< why it gets no turns
 };
@@ -130,8 +132,7 @@ struct shard_turns {
   std::uint64_t retrying_actors = 0;  ///< that wait for the end of a retry's pause
   std::uint64_t retried_ms = 0;       ///< the longest time since an item's first retry
   actor_address retried{};            ///< that item's actor
-  // See turns_report::has_details.
-  std::uint32_t version = 0;  ///< the active one
+  std::uint32_t version = 0;          ///< the active one
   std::uint32_t pinned = 0;
   std::uint64_t unserved_ms = 0;  ///< for how long `workers` has been 0
   std::uint64_t held_actors = 0;  ///< with work that the active version cannot run
@@ -164,8 +165,7 @@ struct turns_report {
   std::uint64_t finished_ms = 0;  ///< the sum of their ages
   std::uint64_t lost_turns = 0;
   std::uint64_t timed_out_turns = 0;
-  bool has_details = true;  ///< otherwise they are not encoded, as a node below level 4 requires
-  work_by_type types{};     ///< never encoded
+  work_by_type types{};  ///< never encoded
 };
 
 /// Adds the report of another node.

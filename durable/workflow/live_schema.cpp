@@ -92,8 +92,7 @@ error add_live_runs(schema& described) {
       return {error_code::invalid_argument, name + ": the name is reserved; choose another", {}};
     }
   }
-  const auto is_workflow = [](const auto& one) { return one.second.is_workflow; };
-  if (std::ranges::none_of(described.actors, is_workflow)) return {};
+  if (!has_workflows(described)) return {};
   for (auto& [name, type] : described.actors) {
     if (!type.is_workflow) continue;
     if (auto why = check_live_workflow(described, name); why.code != error_code::ok) return why;
@@ -127,6 +126,11 @@ bool has_live_runs(const schema& described) {
          std::ranges::any_of(described.actors, [](const auto& one) {
            return one.second.is_workflow && one.second.handlers.contains(live_wake_name);
          });
+}
+
+bool has_workflows(const schema& described) {
+  return std::ranges::any_of(described.actors,
+                             [](const auto& one) { return one.second.is_workflow; });
 }
 
 bool is_live_type(const schema& described, std::string_view type) {

@@ -65,6 +65,8 @@ struct live_event : run_event {
 [[nodiscard]] error check_reserved_names(const schema& described);
 
 [[nodiscard]] bool has_live_runs(const schema& described);
+/// On any engine.
+[[nodiscard]] bool has_workflows(const schema& described);
 /// Whether the engine may handle work for actors of this type.
 [[nodiscard]] bool is_live_type(const schema& described, std::string_view type);
 /// Whether the engine handles the item, and not a worker. `state` is that of its actor. `running`

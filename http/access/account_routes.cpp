@@ -5,7 +5,6 @@
 #include <array>
 
 #include "actors/recent_events.hpp"
-#include "codec/feature.hpp"
 #include "http/access/access_routes.hpp"
 #include "http/access/access_services.hpp"
 #include "http/access/split_token.hpp"
@@ -17,12 +16,10 @@
 #include "http/dialect/request_guarantees.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/long_answer.hpp"
-#include "node/worker_apps.hpp"
 #include "processors/configuration.hpp"
 #include "processors/configuration/account_messages.hpp"
 #include "processors/configuration/narrow_actions.hpp"
 #include "processors/wildcard.hpp"
-#include "troupe/node.hpp"
 
 namespace troupe::http {
 
@@ -78,7 +75,7 @@ std::optional<response> check_password(std::string_view param, std::string_view 
 }
 
 /// Rejects a permission for workers that would permit nothing.
-std::optional<response> check_worker_permission(const view_ptr& view, std::string_view resource,
+std::optional<response> check_worker_permission(std::string_view resource,
                                                 std::string_view action) {
   const auto colon = resource.find(':');
   if (resource.substr(0, colon) != worker_namespace) return std::nullopt;
@@ -87,9 +84,6 @@ std::optional<response> check_worker_permission(const view_ptr& view, std::strin
     return caused_by(400, "resource: must be @worker:APP, as in @worker:shop");
   }
   if (action == "r") return caused_by(400, "action: a worker needs w");
-  const auto running = std::dynamic_pointer_cast<node>(view);
-  const auto why = running ? groups::check_level_for_workers(*running) : error{};
-  if (why.code == error_code::refused) return caused_by(400, why.message);
   return std::nullopt;
 }
 
@@ -106,14 +100,6 @@ std::optional<response> check_action(std::string_view resource, std::string_view
     return caused_by(400, "action: is only for a resource @group:KIND:KEY");
   }
   return std::nullopt;
-}
-
-/// Below the level of an action, the group rejects it in the words of earlier releases.
-template <codec::feature Needed>
-response narrow_write_failed(const error& e) {
-  if (e.message.find(auth::invalid_action_text) == std::string::npos) return write_failed(e);
-  return caused_by(400, "action: needs feature level " + std::to_string(static_cast<int>(Needed)) +
-                            ". Upgrade every node, then run troupectl finish-upgrade");
 }
 
 std::string random_password() {
@@ -265,17 +251,9 @@ void account_api::propose(const exchange_ptr& call, const auth::command& c, resp
                        std::string(r.method).append(" ").append(r.path), call->user());
     call->respond(done);
   };
-  const auto* const granted = std::get_if<auth::permission_command>(&c);
-  const auto action = granted != nullptr ? granted->permission.action : std::string_view();
-  response (*failed)(const error&) = write_failed;
-  if (auth::is_narrow_action(action)) {
-    failed = narrow_write_failed<codec::feature::narrow_permissions>;
-  } else if (auth::is_group_action(action)) {
-    failed = narrow_write_failed<codec::feature::group_permissions>;
-  }
   view_->group(std::string(group_name))
       .propose(raft::bytes(auth::encode(c)), with_trace(call),
-               on_strand(call, std::move(accepted), failed));
+               on_strand(call, std::move(accepted), write_failed));
 }
 
 void account_api::propose_user(const exchange_ptr& call, std::string_view verb,
@@ -464,7 +442,7 @@ void account_api::add_permission(const exchange_ptr& call, const naming_paramete
   if (auto bad = check_name("resource", resource, auth::resource_bytes_max)) {
     return call->respond(*bad);
   }
-  if (auto bad = check_worker_permission(view_, resource, action)) return call->respond(*bad);
+  if (auto bad = check_worker_permission(resource, action)) return call->respond(*bad);
   if (!resource_pattern::parse(resource)) {
     return call->respond(caused_by(400, "resource: must be namespace:group:name, as in dev:*:*"));
   }

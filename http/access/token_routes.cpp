@@ -57,14 +57,7 @@ void propose_token(const view_ptr& view, const exchange_ptr& call, const token_c
     if (reply && reply->changed) return call->respond(done);
     call->respond(answer_of(404, "not_found", "there is no token " + subject));
   };
-  const auto failed = [verb = c.verb](error why) {
-    if (why.message == processors::auth::refusal_below_level(verb)) {
-      why.message =
-          "service tokens need feature level 4. Upgrade every node, then run troupectl "
-          "finish-upgrade";
-    }
-    return answer_of(why);
-  };
+  const auto failed = [](const error& why) { return answer_of(why); };
   view->group(std::string(processors::configuration::group_name))
       .propose(raft::bytes(encode_token_command(c)), with_trace(call),
                on_strand(call, applied, failed));

@@ -96,12 +96,6 @@ void merge_paused(durable::paused_reply& total, durable::paused_reply more, std:
   }
 }
 
-bool has_paused_actors(const troupe::response& received) {
-  const auto status = durable::decode_reply<durable::shard_status>(received.data.view());
-  return !status || std::ranges::any_of(status->backlogs.pauses,
-                                        [](const auto& paused) { return paused.count != 0; });
-}
-
 }  // namespace
 
 void query_all_shards(durable::hosted_app& app, const durable::actors_query& query,
@@ -123,21 +117,12 @@ void query_all_shards(durable::hosted_app& app, const durable::shard_query& quer
   gather_queries<durable::work_reply>(app, query, options, merge, std::move(done));
 }
 
-void query_all_shards(const std::shared_ptr<durable::hosted_app>& app,
-                      const durable::paused_query& query, const query_options& options,
-                      completion done) {
-  const auto send = [&](std::uint32_t shard, const completion& then) {
-    const auto list = [app, shard, query, options, then](const result& status) {
-      if (!status) return then(status);
-      if (has_paused_actors(*status)) return app->query(shard, query, options, then);
-      then(troupe::response{raft::bytes(durable::encode_reply(durable::paused_reply{})), {}, {}});
-    };
-    app->query(shard, durable::status_query{}, options, list);
-  };
+void query_all_shards(durable::hosted_app& app, const durable::paused_query& query,
+                      const query_options& options, completion done) {
   const auto merge = [limit = query.limit](auto& total, auto more) {
     merge_paused(total, std::move(more), limit);
   };
-  gather_replies<durable::paused_reply>(app->shard_count(), send, merge, std::move(done));
+  gather_queries<durable::paused_reply>(app, query, options, merge, std::move(done));
 }
 
 void control_all_shards(durable::hosted_app& app, const durable::control_command& command,

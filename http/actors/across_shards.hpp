@@ -20,10 +20,9 @@ void query_all_shards(durable::hosted_app& app, const durable::actors_query& que
 /// For effects_query and dead_letters_query. Reply: work_reply.
 void query_all_shards(durable::hosted_app& app, const durable::shard_query& query,
                       std::uint32_t limit, const query_options& options, completion done);
-/// Also works below level 3. Reply: paused_reply.
-void query_all_shards(const std::shared_ptr<durable::hosted_app>& app,
-                      const durable::paused_query& query, const query_options& options,
-                      completion done);
+/// Reply: paused_reply.
+void query_all_shards(durable::hosted_app& app, const durable::paused_query& query,
+                      const query_options& options, completion done);
 /// Reply: control_reply, with the sum of `count`.
 void control_all_shards(durable::hosted_app& app, const durable::control_command& command,
                         const propose_options& options, completion done);

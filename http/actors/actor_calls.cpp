@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "codec/feature.hpp"
 #include "durable/encoding/json.hpp"
 #include "durable/encoding/start_signal.hpp"
 #include "durable/host/worker_host.hpp"
@@ -143,10 +142,7 @@ void send_actor_query(const exchange_ptr& call, const app_ptr& app, const actor_
   if (!given) return call->respond(given.error());
   durable::actor_query query{path.actor, path.name, std::move(message), call->user()};
   if (const auto parent = traceparent_of(call->request()); !parent.empty()) {
-    const auto workers = app->workers();
-    if (workers && workers->supports(codec::feature::worker_details)) {
-      query.trace = durable::first_trace_link(parent);
-    }
+    if (app->workers()) query.trace = durable::first_trace_link(parent);
   }
   if (path.name == "status" && called.active->actors.at(path.actor.type).is_workflow) {
     const auto wait = read_run_wait(call->request());
@@ -181,9 +177,6 @@ void send_actor_command(const exchange_ptr& call, const app_ptr& app, const acto
   const auto shard = app->shard_of(path.actor);
   if (auto* const batched = dynamic_cast<batched_call*>(call.get())) {
     if (batched->lane) {
-      if (!batched->may_use_lane) {
-        return call->respond(no_lane_response("lanes over HTTP need feature level 4"));
-      }
       called.lane_shard = {shard, app->shard_count()};
       command.id = batched->lane->id_for(call->user(), *called.active, path.actor);
       called.has_position = command.id.position != 0;
@@ -219,9 +212,8 @@ durable::encoded_outcome message_in(const request& r, const durable::hosted_app&
   const auto body = r.body.substr(std::min(r.body.size(), r.body.find_first_not_of(blanks)));
   // Generated clients send this for an optional body.
   const bool is_null = body.substr(0, body.find_last_not_of(blanks) + 1) == "null";
-  const auto workers = app.workers();
   const auto text = is_null ? std::string_view() : r.body;
-  const auto detail = workers ? workers->stored_fidelity() : durable::fidelity::plain;
+  const auto detail = app.workers() ? durable::fidelity::exact : durable::fidelity::plain;
   const auto& active = *called.active;
   if (durable::signal_after_start(path.name).empty()) {
     return durable::value_from_json(active, called.described->message, text, detail);

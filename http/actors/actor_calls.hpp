@@ -17,8 +17,7 @@ class streamed_response;
 class batched_call : public exchange {
  public:
   std::optional<call_lane> lane;
-  bool may_use_lane = false;
-  bool is_proposed = false;  ///< set by call_actor(): the call may have changed something
+  bool is_proposed = false;            ///< set by call_actor(): the call may have changed something
   paced_response* pacing = nullptr;    ///< of a watch
   streamed_response* pages = nullptr;  ///< of a watch that has more than one result
 };

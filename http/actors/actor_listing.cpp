@@ -130,9 +130,7 @@ void list_actors(const exchange_ptr& call, const app_ptr& app, const actor_path&
   // A few bytes of a state can become megabytes of JSON, so those are never written inline.
   auto respond = query->wants_states ? respond_to_read<durable::actors_reply>(call, with_states, 0)
                                      : respond_to_read<durable::actors_reply>(call, &describe_keys);
-  query_all_shards(*app, *query, given->options, [respond = std::move(respond)](const result& r) {
-    respond(r ? r : raft::unexpected(durable::explain_list_error(r.error())));
-  });
+  query_all_shards(*app, *query, given->options, std::move(respond));
 }
 
 }  // namespace troupe::http

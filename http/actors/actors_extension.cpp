@@ -1,6 +1,5 @@
 #include "http/actors/actors_extension.hpp"
 
-#include "codec/feature.hpp"
 #include "http/access/end_user_token.hpp"
 #include "http/access/guard.hpp"
 #include "http/actors/actor_calls.hpp"
@@ -76,12 +75,6 @@ void route_actor_request(const app_source& apps, const guard& door, const exchan
   }
   const auto app = apps.find(path->app);
   if (!app) return respond_without_app(apps, call, path->app);
-  if (path->is_of_tokens() && !apps.supports(codec::feature::tokens)) {
-    return call->respond(answer_of({error_code::refused,
-                                    "tokens for end users need feature level 4. Upgrade every "
-                                    "node, then run troupectl finish-upgrade",
-                                    {}}));
-  }
   if (r.method == "POST" && !path->is_of_tokens()) {
     auto* const counted = dynamic_cast<counts_twice*>(call.get());
     if (counted != nullptr) counted->also_count_in(apps.tallies->of(app));
@@ -134,9 +127,9 @@ extension actors_extension(const app_source& apps) {
     }
     const auto source = std::make_shared<const app_source>(apps);
     routes.add("POST", std::string(actors_root), [source, &door](const auto& whole, const auto&) {
-      serve_batch(
-          whole, source->supports(codec::feature::call_lanes),
-          [source, &door](const exchange_ptr& call) { route_batched_call(*source, door, call); });
+      serve_batch(whole, [source, &door](const exchange_ptr& call) {
+        route_batched_call(*source, door, call);
+      });
     });
     routes.add("GET", std::string(actors_root), [apps](const exchange_ptr& call, const auto&) {
       call->respond(app_names_response(apps, call->request()));

@@ -214,7 +214,7 @@ void list_paused(const exchange_ptr& call, const app_ptr& app) {
   if (!given) return call->respond(given.error());
   const auto limit = read_page_limit(given->query);
   if (!limit) return call->respond(limit.error());
-  query_all_shards(app, durable::paused_query{*limit}, given->options,
+  query_all_shards(*app, durable::paused_query{*limit}, given->options,
                    respond_to_read<durable::paused_reply>(call, &describe_paused));
 }
 

@@ -224,7 +224,7 @@ void activate_app_version(const exchange_ptr& call, const app_ptr& app, bool is_
       body["lacks"] = done->lacked;
       body["later_runs"] = done->later_runs;
       body["shortens"] = done->shortened;
-      body["may_lose_data"] = done->may_lose_data;
+      body["may_lose_data"] = false;  // troupectl 0.6.0 requires it
     }
     call->respond(json_answer(body));
   };

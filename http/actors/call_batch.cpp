@@ -60,13 +60,12 @@ class running_batch : public std::enable_shared_from_this<running_batch> {
  public:
   using clock = std::chrono::steady_clock;
 
-  running_batch(exchange_ptr whole, std::vector<std::string_view> lines, bool offers_lanes,
+  running_batch(exchange_ptr whole, std::vector<std::string_view> lines,
                 std::function<void(const exchange_ptr&)> run)
       : whole_(std::move(whole)),
         stream_(dynamic_cast<streamed_response*>(whole_.get())),
         paced_(dynamic_cast<paced_response*>(whole_.get())),
         lines_(std::move(lines)),
-        offers_lanes_(offers_lanes),
         run_(std::move(run)),
         positions_(lines_.size()) {
     if (auto* const counted = dynamic_cast<counts_twice*>(whole_.get())) {
@@ -82,7 +81,6 @@ class running_batch : public std::enable_shared_from_this<running_batch> {
   [[nodiscard]] paced_response* paced() const { return stream_ == nullptr ? nullptr : paced_; }
   [[nodiscard]] route_tally* tally() const { return tally_; }
   [[nodiscard]] clock::time_point begun() const { return begun_; }
-  [[nodiscard]] bool offers_lanes() const { return offers_lanes_; }
 
   /// Starts the next calls, and leaves the rest to later turns.
   void start_calls();
@@ -210,7 +208,6 @@ class running_batch : public std::enable_shared_from_this<running_batch> {
   streamed_response* const stream_;
   paced_response* const paced_;
   const std::vector<std::string_view> lines_;
-  const bool offers_lanes_;
   const std::function<void(const exchange_ptr&)> run_;
   const clock::time_point begun_ = clock::now();
   route_tally* tally_ = nullptr;
@@ -289,7 +286,6 @@ class line_exchange final : public batched_call,
     }
     set_user(batch_->whole().user());
     set_end_user(batch_->whole().end_user());
-    may_use_lane = batch_->offers_lanes();
     if (!line_.watch || batch_->paced() == nullptr) return;
     pacing = &watch_;
     if (line_.watch == "stream") pages = &watch_;
@@ -508,8 +504,7 @@ void running_batch::take_turn(const std::shared_ptr<work_queue>& queue) {
 
 }  // namespace
 
-void serve_batch(const exchange_ptr& whole, bool offers_lanes,
-                 std::function<void(const exchange_ptr&)> run) {
+void serve_batch(const exchange_ptr& whole, std::function<void(const exchange_ptr&)> run) {
   const auto& r = whole->request();
   if (r.header("Idempotency-Key")) {
     return whole->respond(
@@ -532,8 +527,7 @@ void serve_batch(const exchange_ptr& whole, bool offers_lanes,
     rest.remove_prefix(std::min(rest.size(), lines.back().size() + 1));
   }
   if (lines.empty()) return whole->respond(batch_part({}));
-  std::make_shared<running_batch>(whole, std::move(lines), offers_lanes, std::move(run))
-      ->start_calls();
+  std::make_shared<running_batch>(whole, std::move(lines), std::move(run))->start_calls();
 }
 
 }  // namespace troupe::http

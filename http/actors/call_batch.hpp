@@ -17,7 +17,6 @@ inline constexpr std::size_t batch_calls_max = 1'024;
 
 /// POST /actors/v1. `run` gets each call on the connection's strand, with the batch's user,
 /// headers and parameters: as a POST, or a watch as a GET. It must check the user's permission.
-void serve_batch(const exchange_ptr& whole, bool offers_lanes,
-                 std::function<void(const exchange_ptr&)> run);
+void serve_batch(const exchange_ptr& whole, std::function<void(const exchange_ptr&)> run);
 
 }  // namespace troupe::http

@@ -36,15 +36,14 @@ response describe_journal(const app_ptr& app, const durable::wanted_journal& wan
         404, "not_found",
         "run " + run.type + '/' + run.key + ' ' + std::string(durable::missing_run_end));
   }
-  const auto workers = app->workers();
   return json_text_response(durable::journal_page_json(
       app->definition(), *output_schema(app, app->shard_of(run)), run, page,
-      workers ? workers->stored_fidelity() : durable::fidelity::plain));
+      app->workers() ? durable::fidelity::exact : durable::fidelity::plain));
 }
 
 void query_journal(const exchange_ptr& call, const app_ptr& app, const journal_request& asked) {
   const auto done = [call, app, wanted = asked.wanted](const result& r) {
-    if (!r) return call->respond(answer_of(durable::explain_journal_error(r.error())));
+    if (!r) return call->respond(answer_of(r.error()));
     post_aside(call, [call, app, wanted, r] {
       const auto page = durable::decode_journal_page(r->data.view());
       call->respond(page ? describe_journal(app, wanted, *page) : answer_of(page.error()));

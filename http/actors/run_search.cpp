@@ -30,7 +30,7 @@ class run_searcher : public std::enable_shared_from_this<run_searcher> {
       query.conditions.push_back({"phase", durable::encode_value(filter.phase)});
     }
     const auto done = [self = shared_from_this()](const result& r) {
-      if (!r) return self->call_->respond(answer_of(durable::explain_list_error(r.error())));
+      if (!r) return self->call_->respond(answer_of(r.error()));
       post_aside(self->call_, [self, r] { self->add(reply_in<durable::actors_reply>(*r)); });
     };
     if (filter.key.empty()) {

@@ -92,7 +92,6 @@ void begin_restore(const exchange_ptr& call, groups::restorer& restorer) {
     return call->respond(
         invalid_argument("body: must be {\"backup\":\"…\",\"groups\":[\"…\"],\"replace\":false}"));
   }
-  // Not in the body, where an earlier release would reject it.
   wanted->allows_failures = number_in(call, "allows_failures") == 1U;
   const auto begun = restorer.begin(*std::move(wanted));
   if (!begun) return call->respond(answer_of(begun.error()));
@@ -151,7 +150,7 @@ std::function<void()> add_backup_routes(router& routes, const view_ptr& view) {
   const auto stop_resharding = add_resharding_routes(routes, running, work);
   routes.add("POST", "/admin/v1/groups/{group}/copies",
              aside([copies](const exchange_ptr& call, const std::string& group) {
-               // An earlier troupectl would write a backup that cannot be restored.
+               // A backup with such a copy could not be restored.
                if (codec::app_of_shard(group) != group) {
                  return call->respond(answer_of(
                      {error_code::refused,

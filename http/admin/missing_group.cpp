@@ -30,8 +30,7 @@ void respond_for_missing_group(const exchange_ptr& call,
   auto respond = [call, directory, name, elsewhere = std::move(elsewhere)](const error& of_read) {
     const auto route = directory ? directory->route(name) : std::nullopt;
     error why{error_code::unknown_group, describe_missing_group(directory.get(), name), {}};
-    // Below feature level 2, the directory itself is unknown.
-    if (of_read.code != error_code::ok && of_read.code != error_code::unknown_group) {
+    if (of_read.code != error_code::ok) {
       why = {error_code::no_leader,
              "this node knows no group " + name +
                  ", and cannot read the directory: " + of_read.message,

@@ -30,14 +30,6 @@ response describe_health(const health::survey& seen, const health::verdict& verd
 
 response judge_stop(const health::survey& seen, raft::node_id node,
                     const std::set<std::string>& ignored) {
-  const auto is_older = [](const auto& each) { return each.second.is_older_release; };
-  // On this error, every release of troupectl asks the leaders itself.
-  if (!seen.placement && std::ranges::any_of(seen.missing, is_older)) {
-    return answer_of({error_code::no_leader,
-                      "without a directory, this node cannot judge nodes of an older release; "
-                      "run troupectl node can-stop",
-                      {}});
-  }
   const auto verdict = health::check_stop(seen, node, ignored);
   if (verdict) return json_answer(describe_stop<nlohmann::ordered_json>(seen, node, *verdict));
   return answer_of({error_code::unknown_peer, "the cluster has no node " + to_string(node), {}});

@@ -1,5 +1,5 @@
-// store_requests: the requests to the key-value store that need feature level 2: transactions and
-// watches (docs/reference/http.md). Independent of the routes of single keys.
+// store_requests: the transactions and watches of the key-value store (docs/reference/http.md).
+// Independent of the routes of single keys.
 #pragma once
 
 #include <chrono>

@@ -29,10 +29,10 @@ bool require_directory(const placement_source& from, const exchange_ptr& call) {
   bool exists = false;
   from.directory->read([&exists](const auto& state) { exists = !state.nodes.empty(); });
   if (!exists) {
-    call->respond(answer_of({error_code::no_leader,
-                             "this node has no directory yet: it must be a member of a cluster "
-                             "whose nodes all run at feature level 2",
-                             {}}));
+    call->respond(answer_of(
+        {error_code::no_leader,
+         "this node has no directory yet: it is starting, or is not a member of a cluster",
+         {}}));
   }
   return exists;
 }

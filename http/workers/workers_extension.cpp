@@ -4,11 +4,12 @@
 #include <array>
 
 #include "actors/logging.hpp"
-#include "codec/feature.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/host/worker_host.hpp"
+#include "durable/workers/engine_choice.hpp"
 #include "durable/workers/exchange_json.hpp"
 #include "durable/workers/table_json.hpp"
+#include "durable/workflow/live_schema.hpp"
 #include "http/actors/app_request.hpp"
 
 namespace troupe::http {
@@ -22,8 +23,8 @@ host_ptr host_of(const app_source& apps, const std::string& name) {
   return app ? app->workers() : nullptr;
 }
 
-durable::fidelity fidelity_of(const request& r, const durable::worker_host& host) {
-  return prefers(r, "exact-json") ? host.stored_fidelity() : durable::fidelity::plain;
+durable::fidelity fidelity_of(const request& r) {
+  return prefers(r, "exact-json") ? durable::fidelity::exact : durable::fidelity::plain;
 }
 
 constexpr std::string_view workers_prefix = "/workers/v1/";
@@ -67,6 +68,13 @@ struct worker_apps {
       }
       host->enroll(app, from, [done](const auto& outcome) { done(outcome.accepted, outcome); });
     };
+    if (durable::needs_earlier_engine(*app) && app->instance == 0 && !apps.find(name)) {
+      // The registrar would create the app, before its host could reject the version.
+      return apps.explain_missing(name, [app, done](const error& why) {
+        const bool is_new = why.code == troupe::error_code::unknown_group;
+        done(app, {is_new ? durable::live_runs_required(app->schema) : why});
+      });
+    }
     registrar(name, app->shard_count, app->instance, std::move(enroll_here));
   }
 };
@@ -101,13 +109,9 @@ struct registration_call {
     }
     if (why.code != troupe::error_code::ok) return call->respond(answer_of(why));
     nlohmann::ordered_json body{{"registration", app->name()}};
-    const auto host = host_of(on->apps, name);
-    if (host && fidelity_of(call->request(), *host) == durable::fidelity::exact) {
-      body["exact_json"] = true;
-    }
-    if (parameters query; query.add_form(call->request().query) &&
-                          query.find("filters_types") == "true" && host &&
-                          host->supports(codec::feature::served_types)) {
+    if (fidelity_of(call->request()) == durable::fidelity::exact) body["exact_json"] = true;
+    if (parameters query;
+        query.add_form(call->request().query) && query.find("filters_types") == "true") {
       body["filters_types"] = true;
     }
     if (app->has_live_runs) body["live_runs"] = true;
@@ -169,8 +173,7 @@ struct worker_call {
   }
 
   void respond(const durable::exchange_reply& reply) const {
-    auto written = durable::write_exchange(*sender.app, reply, problems, detail,
-                                           app->workers()->supports(codec::feature::table_changes));
+    auto written = durable::write_exchange(*sender.app, reply, problems, detail);
     if (!written.left_out.empty()) finish(std::move(written.left_out));
     auto out = json_text_response(std::move(written.json));
     // A worker of another version is usually idle or about to stop, so a move would gain little.
@@ -210,9 +213,8 @@ std::string problem_of_types(std::string_view list, const durable::schema& app) 
   return {};
 }
 
-/// These are in the query, which an older node ignores. It would reject them in the body.
+/// Reads the parameters in the query. Rejects a worker whose SDK cannot replay today's runs.
 or_refusal<bool> read_hints(const request& r, durable::worker_exchange& into) {
-  if (r.query.empty()) return false;
   const auto query = read_query(r, {});
   if (!query) return raft::unexpected(query.error());
   const auto bytes = read_number(*query, "bytes_max", 1U << 10U, std::uint64_t{1} << 40U, 0);
@@ -221,7 +223,9 @@ or_refusal<bool> read_hints(const request& r, durable::worker_exchange& into) {
   into.held_bytes_max = *bytes;
   const auto sdk_level = read_number(*query, "sdk_level", 1, UINT32_MAX, 0);
   if (!sdk_level) return raft::unexpected(sdk_level.error());
-  into.sdk_level = static_cast<std::uint32_t>(*sdk_level);
+  if (*sdk_level < durable::oldest_sdk_level && durable::has_workflows(into.app->schema)) {
+    return raft::unexpected(answer_of(durable::sdk_is_too_old()));
+  }
   const auto text = [&](const char* name) { return query->values.find(name).value_or(""); };
   into.checked_types = text("check");
   if (into.checked_types.size() > durable::checked_types_bytes_max) into.checked_types = "*";
@@ -266,10 +270,9 @@ void begin_exchange(const exchange_ptr& call, const app_ptr& app, durable::parse
                                                        .held_bytes_max = request.held_bytes_max,
                                                        .blocked = request.blocked,
                                                        .keeps_runs = request.keeps_runs,
-                                                       .served_types = request.served_types,
-                                                       .sdk_level = request.sdk_level},
+                                                       .served_types = request.served_types},
                                                       std::move(parsed.problems),
-                                                      fidelity_of(call->request(), *host)});
+                                                      fidelity_of(call->request())});
   const bool may_wait = request.capacity != 0 || request.wants_own_runs;
   auto abandon = host->exchange(std::move(request), [current](auto reply) {
     if (!reply) return current->call->respond(answer_of(reply.error()));
@@ -319,7 +322,7 @@ void exchange_turns(const exchange_ptr& call, const std::string& name, const wor
   const auto work = [call, name, on, app, host, may_fetch, is_inline] {
     auto parsed = durable::parse_exchange(
         call->request().body, [&](const std::string& key) { return host->find(key); },
-        fidelity_of(call->request(), *host));
+        fidelity_of(call->request()));
     if (!parsed) return call->respond(answer_of(parsed.error()));
     if (!parsed->request.app) {
       if (!may_fetch) return not_registered(call);
@@ -358,7 +361,7 @@ void read_rows(const exchange_ptr& call, const std::string& name, const worker_a
                                 read_rows);
     }
     const auto asked = std::make_shared<const durable::parsed_reads>(*std::move(parsed));
-    const auto detail = fidelity_of(call->request(), *host);
+    const auto detail = fidelity_of(call->request());
     host->read_tables(asked->app->schema, asked->reads, [call, asked, detail](auto found) {
       const bool is_inline = is_small(found);
       auto write = [call, asked, detail, results = std::move(found)] {

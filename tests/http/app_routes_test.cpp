@@ -317,16 +317,10 @@ TEST_CASE("a bulk retry pages through every shard, and reports its count if one 
   CHECK_THAT(retry().body, Catch::Contains("at least 70 dead letters"));
 }
 
-TEST_CASE("paused actors are listed by reason and age, from the shards that have any") {
+TEST_CASE("paused actors are listed by reason and age") {
   using durable::pause_reason;
   const auto app = std::make_shared<scripted_app>(4);
-  app->answer_query = [](std::uint32_t shard, const durable::shard_query& query) -> result {
-    if (std::holds_alternative<durable::status_query>(query)) {
-      durable::shard_status status{.level = codec::group_level::level_3};
-      status.backlogs.paused(pause_reason::own_sends).count = shard;
-      return troupe::response{raft::bytes(encode_reply(status)), {}, {}};
-    }
-    CHECK(shard != 0);
+  app->answer_query = [](std::uint32_t shard, const durable::shard_query& /*query*/) -> result {
     const durable::backlog one{
         .actor = {"bell", std::to_string(shard)},
         .pause = shard == 1 ? pause_reason::by_operator : pause_reason::own_sends,

@@ -4,7 +4,6 @@
 #include <tuple>
 #include <utility>
 
-#include "durable/ownership.hpp"
 #include "durable/shard/storage/limits.hpp"
 #include "durable/shard/types/type_options.hpp"
 
@@ -13,8 +12,9 @@ namespace {
 
 /// One at a time would fall behind callers that add messages during each round trip.
 constexpr std::uint64_t delivers_in_flight_max = 4;
-/// A shard learns of level 3 only from an entry, so one whose options wait for it gets ticks.
-constexpr std::uint64_t level_recheck_ms = 5000;
+/// A schema that was stored below level 3 gets its options only with the next entry, such as a
+/// tick.
+constexpr std::uint64_t options_tick_ms = 5000;
 
 }  // namespace
 
@@ -95,10 +95,8 @@ std::size_t driver::count(purpose why) const {
 void driver::propose_due_work(driver_output& out, std::uint64_t now_ms) {
   // Only a program of the active version knows that version's schema.
   const auto version = std::max(active_version_, status_->version);
-  // A replica of level 3 would store it and ignore its shard separators.
   if (!app_->has_workers && app_->version == version && status_->schema_version < version &&
-      count(purpose::declare) == 0 &&
-      check_separators_at(app_->schema, level_).code == error_code::ok) {
+      count(purpose::declare) == 0) {
     send(out, purpose::declare,
          encode(declare_command{encode_schema(app_->schema), status_->place}));
   }
@@ -123,7 +121,7 @@ void driver::propose_due_work(driver_output& out, std::uint64_t now_ms) {
   if (count(purpose::tick) > 0) return;
   auto tick_ms = status_->next_tick_ms;
   if (status_->options_version < status_->schema_version && has_options(app_->schema)) {
-    tick_ms = std::min(tick_ms, status_->now_ms + level_recheck_ms);
+    tick_ms = std::min(tick_ms, status_->now_ms + options_tick_ms);
   }
   if (tick_ms <= std::max(now_ms, status_->now_ms)) {
     send(out, purpose::tick, encode(tick_command{}));

@@ -43,8 +43,6 @@ class driver {
   void observe(const shard_status& status);
   /// The group's active processor version, at the start and whenever it changes. The default is 1.
   void set_active_version(std::uint32_t version);
-  /// The group's feature level. The default is the newest.
-  void set_level(codec::group_level level) { level_ = level; }
   void completed(std::uint64_t request_id, const result& outcome);
   void attempt_finished(std::uint64_t effect_id, attempt_result outcome);
 
@@ -65,7 +63,6 @@ class driver {
   std::uint64_t origin_;
   std::optional<shard_status> status_;
   std::uint32_t active_version_ = 1;
-  codec::group_level level_ = codec::newest_group_level;
   std::string schema_problem_;
   std::uint64_t last_request_id_ = 0;
   std::map<std::uint64_t, purpose> requests_;

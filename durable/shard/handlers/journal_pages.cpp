@@ -234,15 +234,4 @@ raft::expected<journal_page, error> decode_journal_page(std::string_view bytes) 
   return decode_fields<journal_page>(bytes);
 }
 
-error explain_journal_error(error failure) {
-  if (failure.message != codec::extra_fields_text && failure.message != no_workers_text &&
-      failure.message != unknown_query_text) {
-    return failure;
-  }
-  return {error_code::refused,
-          "a node with this run's shard has an earlier release, which cannot export journals; "
-          "upgrade every node",
-          {}};
-}
-
 }  // namespace troupe::durable

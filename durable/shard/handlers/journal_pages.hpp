@@ -42,7 +42,4 @@ std::string encode_journal_page(const journal_page& page);
 /// Accepts any bytes. Error: invalid_argument.
 raft::expected<journal_page, error> decode_journal_page(std::string_view bytes);
 
-/// Replaces an older release's error for this query with one that says so.
-error explain_journal_error(error failure);
-
 }  // namespace troupe::durable

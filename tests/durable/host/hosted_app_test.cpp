@@ -5,6 +5,10 @@
 #include <set>
 
 #include "cluster/directory/cluster_directory.hpp"
+#include "durable/host/app_replica.hpp"
+#include "durable/host/worker_host.hpp"
+#include "node/node_internals.hpp"
+#include "persistence/memory_state.hpp"
 #include "tests/node/cluster_fixture.hpp"
 #include "troupe/actor.hpp"
 #include "troupe/client.hpp"
@@ -337,17 +341,77 @@ TEST_CASE("a poll ends when its time is over or its node stops") {
   CHECK(lasting.wait_for(0s) == std::future_status::ready);
 }
 
-TEST_CASE("below level 2 an app is ready but rejects calls, until the level is raised") {
-  auto level = codec::group_level::level_1;
-  app_cluster c(1, tallies(), [&level](node_options& o) { o.level_max = level; });
-  const auto rejected = ref<tally>(c.at(1), "tallies", "a").call(add{1}, patient).get();
-  REQUIRE_FALSE(rejected);
-  CHECK_THAT(rejected.error().message, Catch::Contains("needs feature level 2"));
-  CHECK(c.report(1).shards.empty());
+raft::configuration only_node_1() {
+  raft::configuration members;
+  members.voters = {raft::node_id{1}};
+  return members;
+}
 
-  level = codec::group_level::level_2;
-  c.restart(raft::node_id{1}, tallies());
-  CHECK(value_of(ref<tally>(c.at(1), "tallies", "a").call(add{1}, patient)) == 1);
+TEST_CASE("a leader stamps no command and serves no worker below the oldest live level") {
+  app_cluster c(1);
+  const auto services = durable::host_services::of(c.at(1));
+  const auto defined = std::make_shared<durable::app_definition>();
+  defined->name = "theatre";
+  defined->has_workers = true;
+  durable::shared_capacity shared(services);
+  shared.workers = std::make_shared<durable::worker_host>("theatre", 1, services);
+  const auto replica = std::make_shared<durable::app_replica>(
+      defined, 0, services, shared, [](auto& /*stopped*/) {}, nullptr);
+  replica->configured(only_node_1());
+  replica->shard_processor()->loaded(*persistence::memory_state().view());
+  replica->shard_processor()->leader_started(raft::term{1});
+  std::vector<raft::bytes> commands{raft::bytes(durable::encode(durable::tick_command{}))};
+
+  replica->agreed({codec::group_level::level_6, 1});
+  CHECK(replica->stamp(commands).code == error_code::no_leader);
+  CHECK(shared.workers->report().shards.empty());
+  CHECK_FALSE(replica->not_ready().empty());
+
+  replica->agreed({codec::oldest_live_level, 1});
+  CHECK(replica->stamp(commands).code == error_code::ok);
+  CHECK(shared.workers->report().shards.size() == 1);
+  CHECK(replica->not_ready().empty());
+  replica->stop();
+  shared.effects->stop();
+}
+
+TEST_CASE("a leader runs no driver until it has applied the oldest live level") {
+  struct watched_gate final : durable::shard_gate {
+    using shard_gate::observe;
+    using shard_gate::set_leading;
+    using shard_gate::shard_gate;
+    [[nodiscard]] bool is_unused() const override { return false; }
+    [[nodiscard]] std::string not_ready() const override { return {}; }
+    [[nodiscard]] durable::shard_status status_for_driver(
+        const replica_view& replica) const override {
+      has_driven = true;
+      return *replica.status;
+    }
+    mutable std::atomic<bool> has_driven{false};
+  };
+  app_cluster c(1);
+  const auto services = durable::host_services::of(c.at(1));
+  const durable::shared_capacity shared(services);
+  const auto gate =
+      std::make_shared<watched_gate>(*tallies().definition(), "tallies", services, shared);
+  gate->configured(only_node_1());
+  gate->agreed({codec::group_level::level_6, 1});
+  gate->observe({}, true);
+  gate->set_leading(true);
+  gate->start(c.at(1).inside().system());
+  // The driver's loop also ends polls, so it has had a whole turn before the second one ends.
+  for (int polls = 0; polls < 2; ++polls) {
+    const auto ended = std::make_shared<std::promise<void>>();
+    gate->poll({.actor = {"tally", "a"}, .wait_ms = 50}, {},
+               [ended](const result& /*reply*/) { ended->set_value(); });
+    REQUIRE(ended->get_future().wait_for(patience) == std::future_status::ready);
+  }
+  CHECK_FALSE(gate->has_driven);
+
+  gate->agreed({codec::oldest_live_level, 1});
+  CHECK(eventually([&] { return gate->has_driven.load(); }));
+  gate->stop();
+  shared.effects->stop();
 }
 
 TEST_CASE("an upgraded app keeps its state and declares its schema without a call") {

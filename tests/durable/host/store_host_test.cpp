@@ -13,8 +13,7 @@ using namespace std::chrono_literals;
 using testing::patience;
 
 struct rig {
-  rig(std::shared_ptr<processor> store, codec::group_level level_max)
-      : nodes(1, {}, [level_max](node_options& o) { o.level_max = level_max; }) {
+  explicit rig(std::shared_ptr<processor> store) : nodes(1, {}) {
     REQUIRE(nodes.at(1).add(std::move(store)).code == error_code::ok);
     client_options options;
     options.endpoints.push_back(nodes.members().begin()->second);
@@ -27,7 +26,7 @@ struct rig {
 };
 
 TEST_CASE("a native client watches a put in a session, and a key that expires") {
-  rig r(std::make_shared<processors::key_value>(), codec::newest_group_level);
+  rig r(std::make_shared<processors::key_value>());
   const kv_client store(*r.remote);
   const auto start = store.current_cursor(r.patient).get();
   REQUIRE(start);
@@ -47,7 +46,7 @@ TEST_CASE("a native client watches a put in a session, and a key that expires") 
 }
 
 TEST_CASE("a client cannot expire keys with a stamp of its own, even in a session") {
-  rig r(std::make_shared<processors::key_value>(), codec::newest_group_level);
+  rig r(std::make_shared<processors::key_value>());
   const kv_client store(*r.remote);
   const auto put = store.put("a", "1", 1h, r.patient).get();
   REQUIRE(put);
@@ -62,11 +61,9 @@ TEST_CASE("a client cannot expire keys with a stamp of its own, even in a sessio
   CHECK(store.get("a", r.patient).get()->exists());
 }
 
-TEST_CASE("below feature level 2, and in a subclass, only plain requests work") {
+TEST_CASE("in a subclass only plain requests work") {
   struct subclass : processors::key_value {};
-  auto r = GENERATE(true, false)
-               ? rig(std::make_shared<processors::key_value>(), codec::group_level::level_1)
-               : rig(std::make_shared<subclass>(), codec::newest_group_level);
+  rig r(std::make_shared<subclass>());
   propose_options options;
   options.timeout = patience;
   REQUIRE(r.remote->group("kv").propose(kv::encode(kv::put{"a", "1", {}}), options).get());
@@ -74,7 +71,7 @@ TEST_CASE("below feature level 2, and in a subclass, only plain requests work") 
     const auto put = store.put("a", "2", 1s, r.patient).get();
     REQUIRE_FALSE(put);
     CHECK(put.error().code == error_code::refused);
-    CHECK_THAT(put.error().message, Catch::Matchers::Matches(".*needs feature level 2.*"));
+    CHECK_THAT(put.error().message, Catch::Contains("rather than a subclass"));
   }
 }
 

@@ -182,17 +182,11 @@ TEST_CASE("an only shard accepts a separator for actors that an earlier program 
   CHECK(declare(s, depots(2, 1)).success);
 }
 
-TEST_CASE("a schema with a separator is neither proposed nor stored below level 4") {
+TEST_CASE("a schema with a separator is not stored below level 4") {
   const auto level = GENERATE(group_level::level_3, group_level::level_4);
   test_shard s({}, depots(2), false, 0, level);
   s.version = 2;
-  driver leader(depots(2), {.origin = 7});
-  leader.set_active_version(2);
-  leader.set_level(level);
-  leader.observe(s.status());
-  const bool may_declare = level == group_level::level_4;
-  CHECK(leader.take_output(start_ms).requests.size() == (may_declare ? 1U : 0U));
-  CHECK(declare(s, depots(2)).success == may_declare);
+  CHECK(declare(s, depots(2)).success == (level == group_level::level_4));
 }
 
 }  // namespace troupe::durable::shard_test::owned

@@ -144,8 +144,6 @@ TEST_CASE("merged pages end where the first shard's does") {
   merge_pages(total, {{"b", "c"}, "", {"B", "C"}}, 3);
   CHECK(total.states == std::vector<std::string>{"A", "B", "C"});
   CHECK(total.next == "d");
-  const auto of_older_release = decode_query(encode(inspect_query{}) + "\x01").error();
-  CHECK_THAT(explain_list_error(of_older_release).message, Catch::Contains("finish-upgrade"));
 }
 
 TEST_CASE("an actor expires after its last handler, unless it has work") {

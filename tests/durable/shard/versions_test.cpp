@@ -55,8 +55,6 @@ struct purse_v2 {
   }
 };
 
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 struct shy_purse {
   int euros = 0;
   TROUPE_NAMED_FIELDS(shy_purse, "purse", "euros", euros)
@@ -68,7 +66,6 @@ struct shy_purse {
  private:
   void migrate(context& /*c*/, int /*from*/) { euros *= 2; }
 };
-#pragma GCC diagnostic pop
 
 template <class Purse>
 std::shared_ptr<const app_definition> purses(std::uint32_t version) {

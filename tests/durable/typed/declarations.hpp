@@ -116,11 +116,10 @@ struct generic {
 struct helps : pinged {
   TROUPE_FIELDS(helps) private: struct internal {}; void migrate(string&) {}
 };
+struct shy final : pinged { TROUPE_FIELDS(shy) private: void migrate(context&, int) {} };
 struct idle { TROUPE_FIELDS(idle) };
 }  // namespace sound
 
-// Warning: a private migrate
-struct shy final : pinged { TROUPE_FIELDS(shy) private: void migrate(context&, int) {} };
 // Warning: migrate never
 struct twice : pinged { TROUPE_FIELDS(twice) void migrate(int) {} void migrate(context&) {} };
 struct typo : pinged { TROUPE_FIELDS(typo) void on_migrate(context&, int) {} };
@@ -182,12 +181,13 @@ inline std::vector<string> incomplete_warnings() {
 }
 
 inline troupe::app sound_app() {
-  return troupe::app("sound").actors<sound::usual, sound::generic, sound::helps, sound::idle>();
+  return troupe::app("sound")
+      .actors<sound::usual, sound::generic, sound::helps, sound::shy, sound::idle>();
 }
 
 inline troupe::app mistaken_app() {
   return troupe::app("odd")
-      .actors<shy, twice, typo, narrow, rejects, no_api, inner, deaf, both, spare, waits, nests>();
+      .actors<twice, typo, narrow, rejects, no_api, inner, deaf, both, spare, waits, nests>();
 }
 
 }  // namespace typed_tests::declarations

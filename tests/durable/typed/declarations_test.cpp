@@ -55,7 +55,6 @@ TEST_CASE("an app gets one warning for each hook, handler and struct that would 
       "actor narrow: the result of migrate",
       "actor no_api: the handlers have no public list",
       "actor rejects: the result of migrate",
-      "actor shy: a private migrate does not run below feature level 4",
       "actor spare: the handler for base receives no messages",
       "actor spare: the handler for pong receives no messages",
       "actor twice: migrate never runs",

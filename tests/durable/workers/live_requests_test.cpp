@@ -186,10 +186,9 @@ TEST_CASE("from level 5, a lookup returns the stored response of a call, and nev
   CHECK(s.apply(lookup).success == is_new);
 }
 
-TEST_CASE("a worker offers checks only from level 5, and while its version is active") {
-  const auto offers = [](codec::group_level level, std::uint32_t active_version) {
+TEST_CASE("a worker offers checks only while its version is active") {
+  const auto offers = [](std::uint32_t active_version) {
     relay workers{1};
-    workers.set_level(level);
     auto request = parse_as(registered(live_app(2)), {{"capacity", 1}, {"wait_ms", 9000}}).request;
     request.checked_types = "Flow";
     workers.exchange(1, request, 0);
@@ -198,9 +197,8 @@ TEST_CASE("a worker offers checks only from level 5, and while its version is ac
     workers.taken(workers.take_output({1}, 0).takes.at(0).id, versions, take_wait_ms);
     return workers.take_output({1}, take_wait_ms).takes.at(0).request.checked_types == "Flow";
   };
-  CHECK(offers(codec::group_level::level_5, 2));
-  CHECK_FALSE(offers(codec::group_level::level_5, 1));
-  CHECK_FALSE(offers(codec::group_level::level_4, 2));
+  CHECK(offers(2));
+  CHECK_FALSE(offers(1));
 }
 
 TEST_CASE("the OpenAPI document has a start with each signal") {

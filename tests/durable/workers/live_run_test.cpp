@@ -501,20 +501,30 @@ TEST_CASE("a run ends on the engine that has started it") {
   CHECK_FALSE(s.apply(declare_command{registered(released)->encoded_schema, {}}).success);
 }
 
-TEST_CASE("a version gets live runs if it is new at level 4, or follows one that has them") {
+TEST_CASE("a version gets live runs unless it was first registered without them") {
   const auto live = registered(live_app(2));
   versions_reply all;
-  CHECK_FALSE(may_have_live_runs(1, all, false));
-  CHECK(may_have_live_runs(1, all, true));
+  CHECK(may_have_live_runs(1, all));
   all.schemas[1] = registered(live_app())->without_live_runs->encoded_schema;
-  CHECK_FALSE(may_have_live_runs(1, all, true));
-  CHECK_FALSE(may_have_live_runs(2, all, false));
-  CHECK(may_have_live_runs(2, all, true));
+  CHECK_FALSE(may_have_live_runs(1, all));
+  CHECK(may_have_live_runs(2, all));
   all.schemas[2] = live->encoded_schema;
-  CHECK_FALSE(may_have_live_runs(1, all, true));
-  // A node that has just started may not know the level yet.
-  CHECK(may_have_live_runs(2, all, false));
-  CHECK(may_have_live_runs(3, all, false));
+  CHECK_FALSE(may_have_live_runs(1, all));
+  CHECK(may_have_live_runs(2, all));
+  CHECK(may_have_live_runs(3, all));
+}
+
+TEST_CASE("only workflows without live runs need the earlier engine, which takes no new version") {
+  const auto live = registered(live_app());
+  CHECK(needs_earlier_engine(*live->without_live_runs));
+  CHECK_FALSE(needs_earlier_engine(*live));
+  CHECK_FALSE(needs_earlier_engine(*registered(described_app())));
+  versions_reply all;
+  CHECK(is_new_version(1, all));
+  all.schemas[2] = live->without_live_runs->encoded_schema;
+  CHECK_FALSE(is_new_version(1, all));
+  CHECK_FALSE(is_new_version(2, all));
+  CHECK(is_new_version(3, all));
 }
 
 TEST_CASE("another node gets the same engine from the text of a registration") {

@@ -113,30 +113,16 @@ TEST_CASE("a waiting worker's take goes to a new node at once, as does its depar
   CHECK(n.workers.take_output({1, 2}, 2).takes.at(1).request.is_gone);
 }
 
-TEST_CASE("below feature level 5 a relay asks for no work for a worker with types") {
+TEST_CASE("a take has the worker's types and limit, and the SDK level that 0.6.0 routes by") {
   relaying_node n;
-  const auto is_new = GENERATE(false, true);
-  n.workers.set_level(is_new ? codec::group_level::level_5 : codec::group_level::level_4);
-  n.workers.exchange(1, {.worker = "w", .app = n.app, .capacity = 1, .served_types = "Log"}, 0);
-  const auto out = n.workers.take_output({1}, 0);
-  if (is_new) {
-    CHECK(out.takes.at(0).request.served_types == "Log");
-  } else {
-    CHECK(out.takes.empty());
-    CHECK(out.replies.at(0).second.error().code == error_code::unreachable);
-  }
-}
-
-TEST_CASE("below feature level 4 a relay sends nothing that a released node would reject") {
-  relaying_node n;
-  const auto is_new = GENERATE(false, true);
-  n.workers.set_level(is_new ? codec::group_level::level_4 : codec::group_level::level_3);
-  n.workers.exchange(1, {.worker = "w", .app = n.app, .capacity = 1, .held_bytes_max = 4096}, 0);
-  const auto sent = n.workers.take_output({1}, 0).takes.at(0);
-  CHECK((sent.request.held_bytes_max != 0) == is_new);
-  n.workers.taken(sent.id, take_reply{.is_behind = true}, 0);
-  const auto declared = decode_command(n.workers.take_output({1}, 0).proposals.at(0).bytes);
-  CHECK((level_of(declared.value().command) == codec::group_level::level_4) == is_new);
+  n.workers.exchange(
+      1,
+      {.worker = "w", .app = n.app, .capacity = 1, .held_bytes_max = 4096, .served_types = "Log"},
+      0);
+  const auto sent = n.workers.take_output({1}, 0).takes.at(0).request;
+  CHECK(sent.served_types == "Log");
+  CHECK(sent.held_bytes_max == 4096);
+  CHECK(sent.sdk_level == 7);
 }
 
 }  // namespace troupe::durable::worker_test

@@ -45,9 +45,7 @@ class simulated_cluster {
 
   struct node {
     node(std::uint64_t id, std::uint64_t lease, std::uint32_t pinned)
-        : turns(id, lease, shard_count, [pinned](std::uint32_t /*shard*/) { return pinned; }) {
-      workers.set_level(codec::newest_group_level);
-    }
+        : turns(id, lease, shard_count, [pinned](std::uint32_t /*shard*/) { return pinned; }) {}
     dispatcher turns;
     relay workers{shard_count};
     waiting_calls calls;

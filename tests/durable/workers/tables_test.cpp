@@ -203,14 +203,12 @@ TEST_CASE("a read reports that it cannot list all changes, and still has its own
   CHECK(s.changes(cached, s.query_turn()) == R"([["a",1]] and more)");
 }
 
-TEST_CASE("a turn offers the changes of its tables only from level 5") {
+TEST_CASE("a turn offers the changes of its tables") {
   table_shard s;
   s.act(std::vector<json>(1, put_of("names", "a", 1)));
   const auto turns = s.search({.query = actor_query{{"Log", "a"}, "count", "\x80"}}).turns;
-  for (const bool has_level_5 : {false, true}) {
-    const auto text = write_exchange(*s.app, {turns}, {}, fidelity::plain, has_level_5).json;
-    CHECK(json::parse(text)["turns"][0].contains("lists_changes") == has_level_5);
-  }
+  const auto text = write_exchange(*s.app, {turns}, {}).json;
+  CHECK(json::parse(text)["turns"][0].contains("lists_changes"));
 }
 
 TEST_CASE("the memory for replaced rows is bounded, and the newest rows need none") {

@@ -316,13 +316,4 @@ TEST_CASE("an effect with at_most_once is never repeated, whenever its leader fa
   CHECK(ends["completed: 1"] > 0);
 }
 
-TEST_CASE("an effect with at_most_once does not run below level 4") {
-  const auto once = app("jobs").workflows<scripted>().effect<echo>(
-      [](const echo&, const attempt&) { return std::string(); }, {.at_most_once = true});
-  scripted_cluster c([](workflow& w, const job&) { return w.effect(echo{}).get(); }, once,
-                     at_level(3));
-  CHECK_THAT(c.start_and_end(), Contains("needs feature level 4"));
-  CHECK(c.echoes().empty());
-}
-
 }  // namespace troupe::workflow_test
