@@ -90,7 +90,7 @@ class Member(unittest.TestCase):
         _, posted = self.run_ctl([*SURVEY, error(422, "refused")], "member", "remove", "3", code=1)
         self.assertEqual((self.targets[len(SURVEY):], posted), ([CHECK], []))
 
-    def test_the_check_waits_for_a_learner_and_is_skipped_on_an_older_node(self):
+    def test_the_check_waits_for_a_learner_and_is_skipped_after_another_error(self):
         learner = shown("voter", "learner")
         for check in ([error(409, "not_caught_up"), POSSIBLE], [error(404, "not_found")]):
             _, posted = self.run_ctl([GROUPS, *check, *2 * [learner, COMMITTED]],

@@ -21,7 +21,9 @@ class ReleaseTest(unittest.TestCase):
                         "group remove g", "finish-upgrade", "node can-stop 1", "config put a"):
             with self.subTest(command):
                 done = ctl(node.http_address, *command.split(), stdin=b"text")
-                self.assertEqual((done.returncode, done.stdout), (1, b""), done.stderr)
+                self.assertEqual(done.returncode, 1, done.stderr)
+                if command != "status":  # it lists every endpoint that it cannot use
+                    self.assertEqual(done.stdout, b"")
                 [line] = done.stderr.decode().splitlines()
                 self.assertTrue(line.startswith(error), line)
         self.assertEqual(node.get_json("/kv/v1")["items"], [])
