@@ -11,6 +11,5 @@ endif()
 
 troupe_unit(grpc * */*)
 troupe_folder(grpc DEPENDS troupe::nacos nlohmann_json::nlohmann_json
-              PRIVATE_DEPENDS Boost::headers Threads::Threads PkgConfig::NGHTTP2
-                              PkgConfig::SIMDJSON)
+              PRIVATE_DEPENDS Boost::headers Threads::Threads PkgConfig::NGHTTP2)
 troupe_use_precompiled(json troupe_grpc)
