@@ -7,7 +7,7 @@ troupe_app_part(troupectl_commands
   SOURCES ${troupectl_sources}
   DEPENDS trouped_options troupe_typed_text troupe::codec CLI11::CLI11 nlohmann_json::nlohmann_json
           Boost::headers Threads::Threads troupe_sockets troupe_http_client troupe_health_rules
-          troupe_backup_rules troupe_link_relay)
+          troupe_backup_rules troupe_link_relay fmt::fmt)
 
 # The templates of `troupectl new`, without what running them in the checkout leaves behind.
 set(starter "${PROJECT_SOURCE_DIR}/examples/starter")

@@ -7,7 +7,7 @@ list(FILTER health_rules EXCLUDE REGEX "/(sources|placement_faults|report_format
 troupe_unit(health COLD health/*)
 add_library(troupe_health_rules OBJECT ${health_rules})
 troupe_compile_together(troupe_health_rules ${health_rules})
-target_link_libraries(troupe_health_rules PRIVATE troupe::codec)
+target_link_libraries(troupe_health_rules PRIVATE troupe::codec fmt::fmt)
 target_compile_options(troupe_health_rules PRIVATE $<TARGET_PROPERTY:troupe_raft,COMPILE_OPTIONS>)
 
 troupe_unit(cluster_keeper founding/cluster_keeper founding/anchor_watch)

@@ -2,6 +2,8 @@
 # Requires clang.
 find_package(PkgConfig REQUIRED)
 include(Msgpack)
+find_package(OpenSSL REQUIRED)
+find_package(fmt 9 REQUIRED)
 find_package(CLI11 2.1 REQUIRED)
 find_package(nlohmann_json 3.11 REQUIRED)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)

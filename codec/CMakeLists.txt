@@ -1,4 +1,10 @@
-troupe_folder(codec DEPENDS troupe::raft PRIVATE_DEPENDS msgpackc-cxx PkgConfig::XXHASH)
+troupe_folder(codec DEPENDS troupe::raft
+              PRIVATE_DEPENDS msgpackc-cxx PkgConfig::XXHASH OpenSSL::Crypto fmt::fmt)
+
+# utfcpp consists of headers, so users of the installed library do not need it. Its CMake package
+# has different targets in versions 3 and 4.
+find_path(UTFCPP_INCLUDE_DIR utf8.h PATH_SUFFIXES utf8cpp REQUIRED)
+target_include_directories(troupe_codec SYSTEM PRIVATE "${UTFCPP_INCLUDE_DIR}")
 
 # Runs in every build, because no file tells reliably that the commit has changed.
 set(TROUPE_COMMIT "$ENV{TROUPE_COMMIT}"

@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "codec/utf8.hpp"
 #include "raft/bytes.hpp"
 #include "raft/types.hpp"
 
@@ -43,19 +44,6 @@ inline void pack_binary(string_packer& p, std::string_view data) {
 /// the whole buffer alive for nothing.
 inline raft::bytes part_of(const std::shared_ptr<const void>& owner, std::string_view view) {
   return view.empty() ? raft::bytes() : raft::bytes(owner, view);
-}
-
-/// The longest prefix of `text` within the limit that cuts no UTF-8 character: a reason that is too
-/// long for the far end still arrives, shortened.
-inline std::string_view cut_text(std::string_view text, std::size_t bytes_max) {
-  if (text.size() <= bytes_max) {
-    return text;
-  }
-  std::size_t size = bytes_max;
-  while (size > 0 && (static_cast<unsigned char>(text[size]) & 0xc0U) == 0x80U) {
-    --size;
-  }
-  return text.substr(0, size);
 }
 
 }  // namespace troupe::codec

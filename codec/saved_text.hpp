@@ -1,5 +1,6 @@
-// saved_text: decodes text that users hand over in files, variables and streams, from any editor or
-// operating system. Independent of where the bytes come from and of what the text means.
+// saved_text: checks the text that users hand over in files, variables and streams. It is UTF-8,
+// with or without a byte order mark. Independent of where the bytes come from and of what the text
+// means.
 #pragma once
 
 #include <cstddef>
@@ -9,28 +10,24 @@
 
 namespace troupe::codec {
 
+/// The position of the first invalid sequence or NUL character.
 struct text_fault {
   std::size_t line = 1;
   std::size_t column = 1;  ///< in characters
-  std::string reason;      ///< includes the fix, but none of the text, which may be a secret
 };
 
-/// "line 2, column 7: REASON"
+/// "line 2, column 7: ", the cause and the fix. Has none of the text, which may be a secret.
 std::string describe(const text_fault& fault);
 
 struct saved_text {
-  /// UTF-8 without a byte order mark. Despite a fault it is complete: bytes that are not UTF-8 are
-  /// kept, and invalid UTF-16 becomes U+FFFD.
-  std::string text;
-  std::optional<text_fault> fault;  ///< the first invalid sequence or NUL character
+  std::string text;  ///< without a byte order mark; complete even after a fault
+  std::optional<text_fault> fault;
 };
 
-/// Reads UTF-8, or UTF-16 of either byte order, with or without a byte order mark. Keeps the line
-/// endings.
+/// Keeps the line endings.
 saved_text decode_saved_text(std::string_view bytes);
 
-/// The same for an environment variable, without the line endings at its end. A variable cannot
-/// hold the NUL bytes of UTF-16, so what a shell has left of such a file is a fault.
+/// The same for an environment variable, without the line endings at its end.
 saved_text decode_variable(std::string_view bytes);
 
 /// Replaces CRLF and CR with LF.

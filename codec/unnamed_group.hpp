@@ -15,12 +15,7 @@ namespace troupe::codec {
 inline constexpr std::string_view unnamed_prefix = "unnamed-";
 
 /// "unnamed-" and the id as 16 hexadecimal digits: a valid group name.
-inline std::string unnamed_group(raft::group_id id) {
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string name(unnamed_prefix);
-  for (int shift = 60; shift >= 0; shift -= 4) name += digits[(id.value() >> shift) & 15U];
-  return name;
-}
+std::string unnamed_group(raft::group_id id);
 
 /// The id of the group that a real name or a placeholder refers to.
 inline raft::group_id stored_id_of(std::string_view name) {

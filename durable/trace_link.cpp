@@ -1,5 +1,7 @@
 #include "durable/trace_link.hpp"
 
+#include <fmt/format.h>
+
 namespace troupe::durable {
 namespace {
 
@@ -54,9 +56,7 @@ std::string traceparent_in(std::string_view link) {
 }
 
 std::string hex_of_number(std::uint64_t number) {
-  std::string text;
-  for (int shift = 60; shift >= 0; shift -= 4) text += "0123456789abcdef"[(number >> shift) & 0xfU];
-  return text;
+  return fmt::format("{:016x}", number);
 }
 
 }  // namespace troupe::durable

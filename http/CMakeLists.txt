@@ -2,7 +2,7 @@
 set(client_source "${CMAKE_CURRENT_SOURCE_DIR}/wire/client_call.cpp"
                   "${CMAKE_CURRENT_SOURCE_DIR}/wire/text_forms.cpp")
 add_library(troupe_http_client OBJECT ${client_source})
-target_link_libraries(troupe_http_client PRIVATE troupe::raft Boost::headers)
+target_link_libraries(troupe_http_client PRIVATE troupe::codec Boost::headers)
 target_compile_options(troupe_http_client PRIVATE $<TARGET_PROPERTY:troupe_raft,COMPILE_OPTIONS>)
 
 # Debian has only libjwt, and conda-forge only jwt-cpp, which consists of headers.

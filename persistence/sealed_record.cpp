@@ -1,6 +1,8 @@
 // sealed_record: see the header.
 #include "persistence/sealed_record.hpp"
 
+#include <fmt/format.h>
+
 #include <cstdint>
 #include <utility>
 
@@ -26,13 +28,7 @@ std::optional<std::string_view> unseal(std::string_view key, std::string_view re
 }
 
 std::string checksum_text(std::string_view text) {
-  constexpr char digits[] = "0123456789abcdef";
-  std::string out;
-  std::uint64_t checksum = codec::checksum64(text);
-  for (int digit = 0; digit < 16; ++digit, checksum <<= 4U) {
-    out.push_back(digits[checksum >> 60U]);
-  }
-  return out;
+  return fmt::format("{:016x}", codec::checksum64(text));
 }
 
 }  // namespace troupe::persistence

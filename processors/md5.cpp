@@ -1,5 +1,7 @@
 #include "processors/md5.hpp"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <openssl/evp.h>
 
 #include "codec/invariant.hpp"
@@ -16,14 +18,7 @@ std::string md5_hex(std::string_view bytes) {
   if (md5 == nullptr || EVP_Digest(bytes.data(), bytes.size(), digest, &size, md5, nullptr) != 1) {
     codec::broken_invariant("MD5 is disabled in OpenSSL, but configurations need it; enable it");
   }
-  constexpr std::string_view digits = "0123456789abcdef";
-  std::string out;
-  out.reserve(std::size_t{2} * size);
-  for (unsigned i = 0; i < size; ++i) {
-    out.push_back(digits[digest[i] >> 4U]);
-    out.push_back(digits[digest[i] & 15U]);
-  }
-  return out;
+  return fmt::format("{:02x}", fmt::join(digest, digest + size, ""));
 }
 
 }  // namespace troupe::processors

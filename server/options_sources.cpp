@@ -244,14 +244,13 @@ raft::expected<given_settings, early_exit> read_file(const program& p, const giv
   const auto bytes = bytes_of(config.text);
   if (!bytes) return refuse_file(bytes.error());
   const auto [text, fault] = codec::decode_saved_text(*bytes);
+  if (fault) return refuse_setting(config.text + ": " + codec::describe(*fault));
   const auto lines = read_lines(text);
   if (!lines) {
     return refuse_setting(config.text + ":" + std::to_string(lines.error().line) + ": " +
                           lines.error().reason);
   }
   given_settings all;
-  // Not an error, because comments and paths may have any encoding.
-  if (fault) all.warnings.push_back(config.text + ": " + codec::describe(*fault));
   std::string section;
   std::string previous;
   for (const auto& line : *lines) {

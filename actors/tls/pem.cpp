@@ -46,8 +46,9 @@ raft::expected<std::string, std::string> read_file(const std::string& path) {
     if (text.size() > bytes_max) return raft::unexpected<std::string>("is larger than 4 MiB");
   }
   if (std::ferror(file.get()) != 0) return raft::unexpected(std::generic_category().message(errno));
-  // The comments between blocks may have any encoding, and OpenSSL rejects a corrupt block.
-  return codec::with_plain_line_ends(codec::decode_saved_text(text).text);
+  const auto decoded = codec::decode_saved_text(text);
+  if (decoded.fault) return raft::unexpected("is not PEM: " + codec::describe(*decoded.fault));
+  return codec::with_plain_line_ends(decoded.text);
 }
 
 std::vector<owned<X509>> certificates_in(std::string_view text) {

@@ -1,5 +1,7 @@
 #include "apps/ctl/actor_requests.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <iostream>
 #include <random>
@@ -13,13 +15,10 @@ namespace {
 
 std::string random_idempotency_key() {
   std::random_device source;
-  std::string key(32, '0');
-  for (auto& digit : key) digit = "0123456789abcdef"[source() % 16];
-  return key;
+  return fmt::format("{:08x}{:08x}{:08x}{:08x}", source(), source(), source(), source());
 }
 
-/// Empty if there is no filter and no state is wanted. Otherwise it asks for states, because their
-/// absence reveals an older node, which would ignore the rest.
+/// Empty if there is no filter and no state is wanted.
 std::string filter_parameters(const actor_arguments& given) {
   std::string text;
   if (!given.prefix.empty()) text = "&prefix=" + http::percent_encode(given.prefix);
@@ -28,7 +27,7 @@ std::string filter_parameters(const actor_arguments& given) {
     text += "&where." + http::percent_encode(condition.substr(0, equals)) + '=' +
             http::percent_encode(condition.substr(equals + 1));
   }
-  return text.empty() && !given.wants_states ? text : text + "&states=true";
+  return given.wants_states ? text + "&states=true" : text;
 }
 
 }  // namespace
@@ -90,10 +89,6 @@ outcome visit_actors(session& s, const actor_arguments& given, const actor_visit
                         "&from=" + http::percent_encode(from) + filter;
     const auto page = send_for_values(s, {"GET", target, {}, {}, true});
     if (!page) return raft::unexpected<failure>(page.error());
-    if (!filter.empty() && !page->contains("states")) {
-      return raft::unexpected<failure>(
-          {exit_refused, "this node cannot filter actors or list their states; upgrade it"});
-    }
     const auto& keys = page->at("keys");
     for (std::size_t i = 0; i < keys.size(); ++i, --left) {
       each(keys.at(i), given.wants_states ? page->at("states").at(i) : no_state);

@@ -10,7 +10,7 @@ namespace troupe::apps {
 /// "-" is standard input. Fails as soon as the input exceeds the limit of a request body.
 raft::expected<std::string, failure> read_raw_input(const std::string& file);
 
-/// The same for text, which it decodes to UTF-8 (codec/saved_text.hpp). Keeps the line endings.
+/// The same for text, which must be UTF-8 (codec/saved_text.hpp). Keeps the line endings.
 raft::expected<std::string, failure> read_input(const std::string& file);
 
 }  // namespace troupe::apps

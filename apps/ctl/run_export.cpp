@@ -25,31 +25,6 @@ std::string take_next_page(std::string& page) {
   return next;
 }
 
-/// Such text survives a shell that re-encodes what it redirects, as PowerShell does.
-std::string json_in_ascii(std::string_view text) {
-  std::string out;
-  out.reserve(text.size());
-  const auto escape = [&](std::uint32_t unit) {
-    out += "\\u";
-    for (const auto shift : {12U, 8U, 4U, 0U}) out += "0123456789abcdef"[(unit >> shift) & 15U];
-  };
-  for (std::size_t at = 0; at < text.size();) {
-    std::uint32_t code = static_cast<unsigned char>(text[at++]);
-    if (code < 0x7f) {
-      out += static_cast<char>(code);
-      continue;
-    }
-    auto more = code >= 0xf0 ? 3U : code >= 0xe0 ? 2U : code >= 0xc0 ? 1U : 0U;
-    if (more > 0) code &= 0x3fU >> more;
-    for (; more > 0 && at < text.size(); --more) {
-      code = (code << 6U) | (static_cast<unsigned char>(text[at++]) & 0x3fU);
-    }
-    if (code > 0xffff) escape(0xd800 + ((code - 0x10000) >> 10U));
-    escape(code > 0xffff ? 0xdc00 + (code & 0x3ffU) : code);
-  }
-  return out;
-}
-
 /// Joins the pages of a run.
 raft::expected<std::string, failure> read_whole_run(session& s, const std::string& target) {
   std::string line;
@@ -96,12 +71,11 @@ raft::expected<bool, failure> export_run(session& s, const actor_arguments& run)
     if (!phase.starts_with(R"("phase":"running")") && !phase.starts_with(R"("phase":"stuck")")) {
       return false;
     }
-    std::cout << json_in_ascii(*line) << '\n';
+    std::cout << *line << '\n';
     return true;
   }
   auto why = std::move(line).error();
   if (why.code == "not_found" && why.message.ends_with(durable::missing_run_end)) return false;
-  if (why.code == "not_found") why.message = "the node has an earlier release; upgrade every node";
   why.message = "cannot export " + printable(run.type + '/' + run.key) + ": " + why.message;
   return raft::unexpected<failure>(std::move(why));
 }

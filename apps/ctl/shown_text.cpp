@@ -1,5 +1,7 @@
 #include "apps/ctl/shown_text.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 
@@ -39,12 +41,8 @@ std::size_t width(char32_t code) {
 }
 
 std::string escaped(std::string_view bytes) {
-  constexpr std::string_view digits = "0123456789ABCDEF";
   std::string text;
-  for (const char c : bytes) {
-    const auto byte = static_cast<unsigned char>(c);
-    text += {'\\', 'x', digits[byte >> 4U], digits[byte & 15U]};
-  }
+  for (const char c : bytes) text += fmt::format("\\x{:02X}", static_cast<unsigned char>(c));
   return text;
 }
 

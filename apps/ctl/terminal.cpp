@@ -50,43 +50,33 @@ std::string_view colour_of(tone how) {
   return "";
 }
 
-/// Decodes before it looks for the end of the line, because a UTF-16 character may contain the byte
-/// of a line feed. Does not wait for the end of the input, since a pipe may stay open.
+/// Does not wait for the end of the input, since a pipe may stay open.
 codec::saved_text first_line_of_stdin() {
   constexpr std::size_t bytes_max = 16U << 10U;
   std::string bytes;
-  codec::saved_text decoded;
   std::array<char, bytes_max> block{};
-  while (bytes.size() < bytes_max) {
+  while (bytes.size() < bytes_max && bytes.find('\n') == std::string::npos) {
     const auto count = ::read(STDIN_FILENO, block.data(), block.size());
     if (count <= 0) break;
     bytes.append(block.data(), static_cast<std::size_t>(count));
-    decoded = codec::decode_saved_text(bytes);
-    // A NUL byte or a byte order mark shows UTF-16, of which half a character may have arrived.
-    const bool may_be_cut = decoded.fault && bytes.size() % 2 != 0 &&
-                            bytes.find_first_of(std::string_view("\0\xFE", 2)) != std::string::npos;
-    if (!may_be_cut && decoded.text.find('\n') != std::string::npos) break;
   }
-  decoded.text.resize(std::min(decoded.text.find_first_of("\r\n"), decoded.text.size()));
-  return decoded;
+  return codec::decode_saved_text(bytes.substr(0, bytes.find_first_of("\r\n")));
 }
 
-struct given_password {
-  std::optional<std::string> text;
-  std::string fault;  ///< names the source and position; empty: none
-};
-
-given_password ask_for_password(const std::string& whose, const char* variable) {
+/// The error names the source.
+raft::expected<std::optional<std::string>, std::string> ask_for_password(const std::string& whose,
+                                                                         const char* variable) {
   codec::saved_text decoded;
   const char* const set = std::getenv(variable);
   const auto file_variable = std::string(variable) + "_FILE";
   if (const char* const file = std::getenv(file_variable.c_str()); file != nullptr && *file != 0) {
     if (set != nullptr && *set != 0) {
-      return {std::nullopt, "set " + std::string(variable) + " or " + file_variable + ", not both"};
+      return raft::unexpected("set " + std::string(variable) + " or " + file_variable +
+                              ", not both");
     }
     const auto line = read_secret_file(codec::decode_variable(file).text);
-    if (!line) return {std::nullopt, file_variable + ": " + line.error()};
-    return {*line, {}};
+    if (!line) return raft::unexpected(file_variable + ": " + line.error());
+    return std::optional(*line);
   }
   if (set != nullptr) {
     decoded = codec::decode_variable(set);
@@ -98,13 +88,11 @@ given_password ask_for_password(const std::string& whose, const char* variable) 
   } else {
     decoded = first_line_of_stdin();
   }
-  given_password given;
-  if (!decoded.text.empty()) given.text = decoded.text;
   if (decoded.fault) {
-    given.fault = std::string(set != nullptr ? variable : "the password on stdin") + ": " +
-                  codec::describe(*decoded.fault);
+    return raft::unexpected(std::string(set != nullptr ? variable : "the password on stdin") +
+                            ": " + codec::describe(*decoded.fault));
   }
-  return given;
+  return decoded.text.empty() ? std::nullopt : std::optional(decoded.text);
 }
 
 }  // namespace
@@ -152,14 +140,15 @@ bool has_password_file() {
 
 std::optional<std::string> read_password(const std::string& whose, const char* variable) {
   const auto given = ask_for_password(whose, variable);
-  if (!given.fault.empty()) std::cerr << "troupectl: warning: " << given.fault << '\n';
-  return given.text;
+  if (given) return *given;
+  std::cerr << "troupectl: " << given.error() << '\n';
+  return std::nullopt;
 }
 
 raft::expected<std::optional<std::string>, failure> read_new_password(const std::string& whose) {
   const auto given = ask_for_password(whose, "TROUPE_PASSWORD");
-  if (given.fault.empty()) return given.text;
-  return raft::unexpected<failure>({exit_usage, given.fault});
+  if (given) return *given;
+  return raft::unexpected<failure>({exit_usage, given.error()});
 }
 
 }  // namespace troupe::apps

@@ -27,13 +27,13 @@ raft::expected<void, failure> ask_to_confirm(const std::string& action);
 
 /// Reads the environment variable, or else prompts on a terminal without echo, or else reads the
 /// first line of standard input. Passwords are never flags or arguments, because those are visible
-/// in the process list. Text that cannot be decoded is returned as it is, with a warning, because
-/// an existing account may have such a password.
+/// in the process list. If the password cannot be read or is not UTF-8, prints the cause and
+/// returns nothing.
 std::optional<std::string> read_password(const std::string& whose,
                                          const char* variable = "TROUPE_PASSWORD");
 /// Whether TROUPE_PASSWORD_FILE names a file.
 bool has_password_file();
-/// Like read_password(), for a password that is to be set, where such text is an error.
+/// Like read_password(), but returns the cause instead of printing it.
 raft::expected<std::optional<std::string>, failure> read_new_password(const std::string& whose);
 
 }  // namespace troupe::apps

@@ -1,21 +1,21 @@
 #include "cluster/health/shell_word.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <cctype>
-#include <string_view>
 
 namespace troupe::health {
 namespace {
 
 /// For text that a terminal would not show, or not copy, as it is.
 std::string escaped_word(const std::string& text) {
-  constexpr std::string_view digits = "0123456789abcdef";
   std::string quoted = "$'";
   for (const unsigned char c : text) {
     if (c >= ' ' && c <= '~' && c != '\'' && c != '\\') {
       quoted += static_cast<char>(c);
     } else {
-      quoted.append("\\x").append(1, digits[c >> 4U]).append(1, digits[c & 15U]);
+      quoted += fmt::format("\\x{:02x}", c);
     }
   }
   return quoted + "'";

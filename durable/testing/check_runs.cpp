@@ -8,51 +8,14 @@
 #include <utility>
 
 #include "codec/base64.hpp"
+#include "codec/saved_text.hpp"
 #include "durable/api/define_actor.hpp"
 #include "durable/testing/detached_backend.hpp"
-#include "durable/trace_link.hpp"
 #include "durable/workflow/journal.hpp"
 #include "durable/workflow/run_handlers.hpp"
 
 namespace troupe::durable {
 namespace {
-
-/// Reads lines of JSON in UTF-8 or UTF-16, with or without a byte order mark.
-class export_reader {
- public:
-  explicit export_reader(const std::string& path) : in_(path, std::ios::binary) {
-    if (!in_ || std::filesystem::is_directory(path)) {
-      throw testing::failure(path + ": " + std::generic_category().message(in_ ? EISDIR : errno));
-    }
-    // A pipe cannot seek, so it decides byte by byte. A line starts with a brace or a blank.
-    const auto first = in_.peek();
-    is_big_endian_ = first == 0xfe || first == 0;
-    is_wide_ = is_big_endian_ || first == 0xff;
-    if (first == 0xef || first == 0xfe || first == 0xff) in_.ignore(is_wide_ ? 2 : 3);
-  }
-
-  bool read(std::string& line) {
-    if (!is_wide_) return static_cast<bool>(std::getline(in_, line));
-    line.clear();
-    for (auto first = in_.get(); in_; first = in_.get()) {
-      const auto second = in_.get() & 0xff;
-      const auto unit = is_big_endian_ ? (first << 8) | second : (second << 8) | first;
-      if (unit == '\n') return true;
-      if (unit < 0x80) {
-        line += static_cast<char>(unit);
-      } else {
-        // In JSON it can only be part of a string.
-        line += "\\u" + hex_of_number(static_cast<std::uint64_t>(unit)).substr(12);
-      }
-    }
-    return !line.empty();
-  }
-
- private:
-  std::ifstream in_;
-  bool is_wide_ = false;
-  bool is_big_endian_ = false;
-};
 
 std::string bytes_in(const nlohmann::json& object, const char* member) {
   auto bytes = codec::from_base64(object.at(member).get_ref<const std::string&>());
@@ -113,9 +76,14 @@ std::vector<stuck_run> check_runs(const app& tested, const std::string& path) {
   const auto defined = tested.definition();
   if (!defined) throw failure(defined.error().message);
   std::vector<stuck_run> found;
-  durable::export_reader file(path);
-  std::string line;
-  for (std::size_t number = 1; file.read(line); ++number) {
+  std::ifstream file(path, std::ios::binary);
+  if (!file || std::filesystem::is_directory(path)) {
+    throw failure(path + ": " + std::generic_category().message(file ? EISDIR : errno));
+  }
+  std::string bytes;
+  for (std::size_t number = 1; std::getline(file, bytes); ++number) {
+    const auto [line, fault] = codec::decode_saved_text(bytes);
+    if (fault) throw failure(path + ", " + codec::describe({number, fault->column}));
     if (line.find_first_not_of(" \t\r") == std::string::npos) continue;
     try {
       const auto run = nlohmann::json::parse(line);
@@ -124,11 +92,9 @@ std::vector<stuck_run> check_runs(const app& tested, const std::string& path) {
                          run.at("version").get<std::uint32_t>(), *std::move(reason)});
       }
     } catch (const nlohmann::json::exception& e) {
-      const bool is_wide = line.find('\0') != std::string::npos;
-      throw failure(path + ", line " + std::to_string(number) +
-                    ": not a run from troupectl workflow export: " +
-                    (is_wide ? "use UTF-8, or UTF-16 with a byte order mark"
-                             : std::string(e.what()).substr(0, 200)));
+      throw failure(
+          path + ", line " + std::to_string(number) +
+          ": not a run from troupectl workflow export: " + std::string(e.what()).substr(0, 200));
     }
   }
   return found;

@@ -1,7 +1,11 @@
 #include "nacos/config/config_table.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
+
+#include "codec/big_endian.hpp"
 
 namespace troupe::http {
 
@@ -48,13 +52,10 @@ config_table::digest config_table::parse(std::string_view md5) {
 }
 
 std::string config_table::text_of(const digest& d) {
-  std::string out;
-  out.reserve(2 * d.size());
-  for (const auto byte : d) {
-    out.push_back(digits[byte >> 4U]);
-    out.push_back(digits[byte & 15U]);
-  }
-  return out;
+  // As two numbers, which is faster than byte by byte: a listener asks for thousands at once.
+  const auto* const bytes = reinterpret_cast<const char*>(d.data());
+  return fmt::format("{:016x}{:016x}", codec::load_big_endian<std::uint64_t>(bytes),
+                     codec::load_big_endian<std::uint64_t>(bytes + sizeof(std::uint64_t)));
 }
 
 const std::pair<const std::string, config_table::release>* config_table::find_release(

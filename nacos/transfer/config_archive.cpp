@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "codec/utf8.hpp"
 #include "http/wire/text_forms.hpp"
 #include "nacos/transfer/archive_layout.hpp"
 
@@ -132,16 +133,15 @@ bool is_named_encrypted(std::string_view data_id) {
 void config_archive_writer::add(const processors::config::item& i, std::string_view content) {
   const auto name = entry_name(i.key.config_group, i.key.data_id);
   auto details = details_of(i);
-  if (form_ == archive_form::newer) {
-    details_.push_back(std::move(details));
-    return files_.add(name, content);
-  }
-  const auto comment = write_metadata_list({details});
-  if (comment.size() > zip_writer::comment_bytes_max) {
+  const bool is_newer = form_ == archive_form::newer;
+  const auto comment = is_newer ? std::string() : write_metadata_list({details});
+  if (comment.size() > zip_comment_bytes_max) {
     error_ = "the details of " + name + " are too long for export=true; use exportV2=true";
     return;
   }
-  files_.add(name, content, comment);
+  files_.push_back({name, std::string(content), comment});
+  bytes_ += name.size() + content.size() + comment.size();
+  if (is_newer) return details_.push_back(std::move(details));
   // Nacos rejects the whole archive for one of these characters.
   if (!i.app_name.empty() && i.app_name.find_first_of("=|\r\n") == std::string_view::npos) {
     older_lines_.append(older_name(i.key.config_group, i.key.data_id)).append("=");
@@ -151,9 +151,11 @@ void config_archive_writer::add(const processors::config::item& i, std::string_v
 
 raft::expected<std::string, std::string> config_archive_writer::finish() && {
   if (!error_.empty()) return raft::unexpected(error_);
-  if (form_ == archive_form::newer) files_.add(newer_list, write_metadata_list(details_));
-  if (!older_lines_.empty()) files_.add(older_list, older_lines_);
-  return std::move(files_).finish();
+  if (form_ == archive_form::newer) {
+    files_.push_back({std::string(newer_list), write_metadata_list(details_)});
+  }
+  if (!older_lines_.empty()) files_.push_back({std::string(older_list), std::move(older_lines_)});
+  return pack_zip(std::move(files_), time_ms_, zip_limits().ratio_max);
 }
 
 raft::expected<archived_configs, std::string> read_config_archive(const zip_reader& zip) {
@@ -162,9 +164,7 @@ raft::expected<archived_configs, std::string> read_config_archive(const zip_read
   const auto& name = layout.list->name;
   const auto list = zip.unpack(*layout.list);
   if (!list) return raft::unexpected(list.error());
-  if (list->starts_with("\xff\xfe") || list->starts_with("\xfe\xff")) {
-    return raft::unexpected(name + ": it is UTF-16; save it as UTF-8");
-  }
+  if (!codec::is_utf8(*list)) return raft::unexpected(name + ": not UTF-8 text; save it as UTF-8");
   if (!name.ends_with(newer_list)) return read_older(std::move(layout), *list);
   auto listed = read_metadata_list(*list);
   if (!listed) return raft::unexpected(name + ": " + listed.error());

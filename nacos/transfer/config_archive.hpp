@@ -10,8 +10,8 @@
 
 #include "nacos/state/configuration/configuration_messages.hpp"
 #include "nacos/transfer/metadata_list.hpp"
+#include "nacos/transfer/zip_packing.hpp"
 #include "nacos/transfer/zip_reader.hpp"
-#include "nacos/transfer/zip_writer.hpp"
 #include "raft/expected.hpp"
 
 namespace troupe::http {
@@ -32,16 +32,19 @@ enum class archive_form : std::uint8_t {
 class config_archive_writer {
  public:
   config_archive_writer(archive_form form, std::uint64_t time_ms)
-      : form_(form), files_(time_ms, zip_limits().ratio_max) {}
+      : form_(form), time_ms_(time_ms) {}
 
   void add(const processors::config::item& i, std::string_view content);
-  [[nodiscard]] std::size_t bytes() const { return files_.bytes(); }
-  /// The error is a message for the user.
+  /// Of the files so far, which stay uncompressed until finish().
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }
+  /// Do not call this on a socket thread. The error is a message for the user.
   raft::expected<std::string, std::string> finish() &&;
 
  private:
   const archive_form form_;
-  zip_writer files_;
+  const std::uint64_t time_ms_;
+  std::vector<packed_file> files_;
+  std::size_t bytes_ = 0;
   std::vector<metadata_item> details_;  ///< for the newer metadata file
   std::string older_lines_;
   std::string error_;

@@ -75,7 +75,7 @@ set(fuzz_target_sources
   ${root}/http/dialect/naming_text.cpp
   ${root}/nacos/transfer/metadata_list.cpp
   ${root}/nacos/transfer/zip_reader.cpp
-  ${root}/nacos/transfer/zip_writer.cpp
+  ${root}/nacos/transfer/zip_packing.cpp
   ${root}/http/wire/exchange.cpp
   ${root}/http/wire/json_body.cpp
   ${root}/http/wire/json_instances.cpp
@@ -93,6 +93,6 @@ file(GLOB encoding_sources CONFIGURE_DEPENDS ${root}/durable/encoding/*.cpp)
 list(APPEND fuzz_target_sources ${encoding_sources})
 add_library(fuzz_targets STATIC ${fuzz_target_sources})
 troupe_compile_together(fuzz_targets ${fuzz_target_sources})
-target_link_libraries(fuzz_targets PUBLIC troupe::placement msgpackc-cxx CLI11::CLI11
+target_link_libraries(fuzz_targets PUBLIC troupe::placement msgpackc-cxx CLI11::CLI11 fmt::fmt
                       nlohmann_json::nlohmann_json ZLIB::ZLIB PkgConfig::ARCHIVE_READERS)
 target_compile_options(fuzz_targets PRIVATE -Wall -Wextra)

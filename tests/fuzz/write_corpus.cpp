@@ -15,7 +15,7 @@
 #include "nacos/grpc/wire/message_framing.hpp"
 #include "nacos/naming/copies/copies_codec.hpp"
 #include "nacos/transfer/metadata_list.hpp"
-#include "nacos/transfer/zip_writer.hpp"
+#include "nacos/transfer/zip_packing.hpp"
 #include "persistence/database/state_records.hpp"
 #include "persistence/replica_record.hpp"
 #include "persistence/segments/log_frames.hpp"
@@ -49,10 +49,8 @@ void write_frames(const seeds& to) {
 
 void write_archives(const seeds& to) {
   const auto list = http::write_metadata_list({{{"dataId", "a"}, {"group", "g"}}});
-  http::zip_writer files(0);
-  files.add("g/a", std::string(1'000, 'a'));
-  files.add(".metadata.yml", list);
-  to.add("archive", std::move(files).finish());
+  to.add("archive",
+         http::pack_zip({{"g/a", std::string(1'000, 'a')}, {".metadata.yml", list}}, 0).value());
   to.add("list", list);
   to.add("list_by_hand", "metadata:\n- dataId: 'it''s'\n  desc: \"a\\u00e9\\\n    b\" # c\n");
 }

@@ -65,13 +65,11 @@ class CtlAccountsTest(unittest.TestCase):
         self.run_ctl("user", "delete", "ann")
         self.assertNotIn("ann", self.run_ctl("user", "list"))
 
-    def test_a_password_is_the_same_in_every_encoding(self):
+    def test_a_password_loses_its_byte_order_mark_and_line_ending(self):
         self.run_ctl("user", "first-admin", stdin=b"secret")
         self.log_in("nacos", b"secret")
-        # In UTF-16, U+4E0A contains the byte of a line feed.
-        for number, (password, encoding) in enumerate((
-                ("pw\u4e0a\u6d77", "utf-16"), ("\u6d77\u4e0a-1", "utf-16-le"),
-                ("\u4e00\u4e0a", "utf-16-be"), ("pw\U0001f3ad", "utf-8-sig"))):
+        password = "pw\u4e0a\U0001f3ad"
+        for number, encoding in enumerate(("utf-8", "utf-8-sig")):
             self.run_ctl("user", "add", f"u{number}", stdin=f"{password}\r\nx\r\n".encode(encoding))
             self.run_ctl("login", f"u{number}", stdin=password.encode())
         self.token = f"\ufeff{self.token}\r"
@@ -87,11 +85,12 @@ class CtlAccountsTest(unittest.TestCase):
             self.assertIn("TROUPE_PASSWORD: line 1, column 1",
                           self.run_ctl("user", "first-admin", code=2))
 
-    def test_a_password_that_was_stored_undecoded_still_signs_in(self):
+    def test_a_password_that_was_stored_with_a_line_ending_is_not_tried(self):
         with contextlib.closing(self.cluster.nodes[0].client()) as client:
-            client.request("POST", "/nacos/v1/auth/users/admin?password=caf%E9%0D")
-        with mock.patch.dict(os.environb, {b"TROUPE_PASSWORD": b"caf\xe9\r"}):
-            self.assertIn("warning", self.run_ctl("login", "nacos"))
+            reply = client.request("POST", "/nacos/v1/auth/users/admin?password=secret%0D")
+        self.assertEqual(reply.status, 200)
+        with mock.patch.dict(os.environ, TROUPE_PASSWORD="secret\r"):
+            self.run_ctl("login", "nacos", code=1)
 
 
 if __name__ == "__main__":

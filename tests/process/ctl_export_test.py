@@ -4,8 +4,8 @@ import json
 import unittest
 from urllib.parse import quote
 
-from actor_operations_test import wait_for_level_3
 from ctl_workflow_test import APP, RUNS, ask
+from levels import wait_for_level
 from sharded_cluster import ShardedCluster
 from waiting import wait_until
 
@@ -13,10 +13,10 @@ JOURNAL = f"/admin/v1/apps/{APP}/journal"
 
 
 class ExportTest(unittest.TestCase):
-    def test_each_unfinished_run_is_one_line_of_ascii_with_all_its_pages(self):
+    def test_each_unfinished_run_is_one_line_with_all_its_pages(self):
         cluster = self.enterContext(ShardedCluster(1, server="sample_app"))
         cluster.start()
-        wait_for_level_3(cluster)
+        wait_for_level(cluster.nodes)
         node = cluster.nodes[0]
 
         def send(key, name, **body):
@@ -26,7 +26,6 @@ class ExportTest(unittest.TestCase):
 
         def export(*more):
             text = cluster.ctl("workflow", "export", APP, *more)
-            self.assertTrue(text.isascii())
             return {run["key"]: run for run in map(json.loads, text.splitlines())}
 
         self.assertEqual(export(), {})

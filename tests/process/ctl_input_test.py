@@ -1,7 +1,9 @@
 """What troupectl does with empty values, and with files in other encodings."""
 
 import os
+import pathlib
 import subprocess
+import tempfile
 import unittest
 from unittest import mock
 from urllib.parse import parse_qs
@@ -13,7 +15,8 @@ from fake_node import FakeNode
 from programs import program
 from waiting import PATIENCE_S
 
-ENCODINGS = ("utf-8", "utf-8-sig", "utf-16", "utf-16-le", "utf-16-be")
+ENCODINGS = ("utf-8", "utf-8-sig")
+OTHER_ENCODINGS = ("utf-16", "utf-16-le", "utf-16-be", "latin-1")
 DONE = (200, b'{"version":1,"succeeded":true,"items":[],"next":null,"accessToken":"t"}')
 
 
@@ -69,6 +72,27 @@ class EncodingTest(unittest.TestCase):
                 form = parse_qs(self.body_of("config", "put", "a", stdin=saved).decode())
                 self.assertEqual(form["content"], [text])
 
+    def test_a_file_in_another_encoding_is_rejected_with_its_name_and_the_fix(self):
+        path = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "saved")
+        for encoding in OTHER_ENCODINGS:
+            path.write_text("caf\xe9\n", encoding=encoding)
+            for command in (("config", "put", "a", str(path)),
+                            ("--token-file", str(path), "kv", "put", "k", "v"),
+                            ("--tls-authority", str(path), "kv", "put", "k", "v")):
+                with self.subTest(encoding, command=command), FakeNode([DONE]) as node:
+                    done = ctl(node.address, *command)
+                    self.assertNotEqual(done.returncode, 0)
+                    self.assertLessEqual({method for method, *_ in node.requests}, {"GET"})
+                    self.assertIn(str(path), done.stderr.decode())
+                    self.assertIn(b"save it as UTF-8", done.stderr)
+
+    def test_a_password_in_another_encoding_is_not_sent(self):
+        for encoding in OTHER_ENCODINGS:
+            with self.subTest(encoding), FakeNode([DONE]) as node:
+                done = ctl(node.address, "login", "ann", stdin="caf\xe9\n".encode(encoding))
+                self.assertEqual((done.returncode, node.requests), (2, []))
+                self.assertIn(b"save it as UTF-8", done.stderr)
+
     def test_an_error_gives_the_position(self):
         for command, stdin in ((("config", "put", "a"), b"a=1\nb=\xd6\xd0"),
                                (("kv", "transact"), b'{"then":\n [,]}')):
@@ -87,12 +111,12 @@ class EncodingTest(unittest.TestCase):
                 self.assertEqual(login.wait(PATIENCE_S), 0)
                 self.assertEqual(node.requests[0][2], b"username=ann&password=secret")
 
-    def test_certificates_and_keys_may_be_utf16(self):
+    def test_certificates_and_keys_may_have_a_byte_order_mark_and_crlf(self):
         with Cluster(1) as cluster:
             tls_files.secure(cluster)
             for what in ("certificate", "key", "authority"):
                 path = tls_files.path_of(cluster.nodes[0], what)
-                path.write_text(path.read_text(), encoding="utf-16", newline="\r\n")
+                path.write_text(path.read_text(), encoding="utf-8-sig", newline="\r\n")
             cluster.start()
             with mock.patch.dict(os.environ, TROUPE_TLS_AUTHORITY=f"{path}\r"):
                 done = ctl(cluster.endpoints(), "kv", "put", "k", "v")

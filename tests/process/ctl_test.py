@@ -119,7 +119,7 @@ class CtlTest(unittest.TestCase):
         shown = self.json("config", "get", *key)
         self.assertEqual((shown["type"], shown["md5"]), ("yaml", hashlib.md5(text).hexdigest()))
         file = self.cluster.nodes[0].directory / "next.yaml"
-        file.write_text("a: 2\n", encoding="utf-16")
+        file.write_text("a: 2\n", encoding="utf-8-sig")
         of_other = hashlib.md5(b"other").hexdigest()
         self.run_ctl("config", "put", *key, str(file), "--if-match", of_other, code=1)
         self.run_ctl("config", "put", *key, str(file), "--if-match", shown["md5"])

@@ -199,16 +199,19 @@ TEST_CASE("a directory, and what is no file with settings, is refused") {
   CHECK_THAT(complaint_about({"--config", large.path()}), Contains("1 MiB"));
 }
 
-TEST_CASE("a file is read as editors on any system save it") {
+TEST_CASE("a file that is not UTF-8 is rejected with its name and the fix") {
   using namespace std::string_literals;
-  const auto utf16 = [](const std::string& text, bool is_big) {
-    std::string bytes = is_big ? "\xFE\xFF"s : "\xFF\xFE"s;
-    for (const char c : text) bytes += is_big ? "\0"s + c : c + "\0"s;
-    return bytes;
-  };
+  for (const auto& bytes : {"\xFF\xFE#\0\n\0"s, "#\0\n\0"s, "threads = 3 # caf\xE9\n"s}) {
+    const config_file file(bytes);
+    CHECK_THAT(complaint_about({"--config", file.path()}),
+               Contains(file.path() + ": line 1, column ") && Contains("save it as UTF-8"));
+  }
+}
+
+TEST_CASE("a file may have a byte order mark and any line endings") {
+  using namespace std::string_literals;
   const auto text = "log-level = \"warn\"\r\nthreads = 3\r\n"s;
-  for (const auto& bytes : {text, "\xEF\xBB\xBF" + text, utf16(text, false), utf16(text, true),
-                            utf16(text, false).substr(2), "log-level = warn\rthreads = 3"s}) {
+  for (const auto& bytes : {text, "\xEF\xBB\xBF" + text, "log-level = warn\rthreads = 3"s}) {
     const config_file file(bytes);
     const auto options = parse_with({"--config", file.path()});
     REQUIRE(options);
@@ -299,12 +302,16 @@ TEST_CASE("a flag with an empty value neither swallows the next flag nor waives 
   CHECK_THAT(options->warnings, Catch::Matchers::VectorContains(warning));
 }
 
+TEST_CASE("a level-max below the previous release's level is rejected, with the valid levels") {
+  CHECK_THAT(complaint_about({"--level-max=6"}), Contains("7 to 8") && Contains("remove it"));
+}
+
 TEST_CASE("an empty variable is logged, and leaves the file's value in place") {
-  const config_file file("level-max = 1\n");
+  const config_file file("level-max = 7\n");
   const variable level("TROUPE_LEVEL_MAX", "");
   const auto options = parse_with({"--config", file.path()});
   REQUIRE(options);
-  CHECK(options->level_max == codec::group_level{1});
+  CHECK(options->level_max == codec::group_level{7});
   const std::string warning = "TROUPE_LEVEL_MAX is empty and has no effect";
   CHECK_THAT(options->warnings, Catch::Matchers::VectorContains(warning));
 }

@@ -1,6 +1,4 @@
 // troupectl login: a password for a token, so that the password need not stand in later commands.
-#include <cstdlib>
-
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/nacos_requests.hpp"
 #include "apps/ctl/terminal.hpp"
@@ -26,16 +24,7 @@ outcome log_in(session& s, const login_arguments& arguments) {
 raft::expected<nlohmann::json, failure> log_in_as(session& s, const std::string& user,
                                                   const std::string& password) {
   s.client.use_token({});
-  const auto send = [&](const std::string& text) {
-    return send_for_json(s, sign_in_form("/nacos/v1/auth/login", user, text));
-  };
-  auto answer = send(password);
-  // Earlier releases stored the variable with its line ending or byte order mark.
-  const char* const raw = std::getenv("TROUPE_PASSWORD");
-  const bool differs = raw != nullptr && *raw != '\0' && password != raw;
-  if (!answer && answer.error().exit_code == exit_refused && differs) {
-    answer = send(raw);
-  }
+  auto answer = send_for_json(s, sign_in_form("/nacos/v1/auth/login", user, password));
   if (answer) s.client.use_token(answer->at("accessToken").get<std::string>());
   return answer;
 }

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "codec/utf8.hpp"
 #include "durable/api/define_actor.hpp"
 #include "durable/encoding/json.hpp"
 #include "durable/shard/storage/rows.hpp"
@@ -14,10 +15,8 @@ namespace troupe::durable::explorer {
 namespace {
 
 std::string shortened(std::string_view text) {
-  std::size_t length = 160;
-  if (text.size() <= length) return std::string(text);
-  while (length > 0 && (text[length] & 0xc0) == 0x80) --length;  // inside a UTF-8 character
-  return std::string(text.substr(0, length)) + "...";
+  const auto start = codec::cut_text(text, 160);
+  return std::string(start) + (start.size() < text.size() ? "..." : "");
 }
 
 /// Splits an object that value_to_json() has written. The names keep their escapes.

@@ -1,5 +1,7 @@
 #include "durable/testing/explore/plan.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -37,14 +39,13 @@ constexpr std::array<action_syntax, 16> action_syntaxes{{{"call", "tkmj"},
                                                          {"effect-reject", "t"}}};
 
 std::string percent_encoded(std::string_view text) {
-  constexpr std::string_view digits = "0123456789ABCDEF";
   std::string word;
   for (const char c : text) {
     const auto byte = static_cast<unsigned char>(c);
     if (byte > ' ' && c != '%' && byte != 0x7f) {
       word += c;
     } else {
-      word += {'%', digits[byte >> 4U], digits[byte & 15U]};
+      word += fmt::format("%{:02X}", byte);
     }
   }
   return word;

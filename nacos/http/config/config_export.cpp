@@ -18,9 +18,6 @@ namespace {
 
 namespace cfg = processors::config;
 
-/// Larger contents are compressed in the background, to keep socket threads responsive.
-constexpr std::size_t packed_here_bytes_max = 128U << 10U;
-
 bool fits(std::string_view pattern, std::string_view text) {
   return pattern.empty() || processors::matches_wildcard(pattern, text);
 }
@@ -75,7 +72,9 @@ class config_export : public std::enable_shared_from_this<config_export> {
         memory_(budget_.get()) {}
 
   void go_on() {
-    if (next_ == keys_.size()) return aside([this] { finish(); });
+    if (next_ == keys_.size()) {
+      return post_aside(call_, [self = shared_from_this()] { self->finish(); });
+    }
     centre_->get(caller_of(call_, dialect_), consistency::local, config_names(keys_[next_++]),
                  [self = shared_from_this()](const cfg::get_reply& found, bool) {
                    // Deleted since it was listed.
@@ -87,24 +86,12 @@ class config_export : public std::enable_shared_from_this<config_export> {
  private:
   void take(const cfg::get_reply& found) {
     content_bytes_ += found.content.size();
-    if (found.content.size() <= packed_here_bytes_max) {
-      archive_.add(*found.item, found.content);
-      return added();
-    }
-    // The reply's strings are valid only during this call.
-    const auto record = std::make_shared<const std::string>(cfg::encode_record(*found.item));
-    aside([this, record, content = std::string(found.content)] {
-      archive_.add(*cfg::decode_item(*record), content);
-      call_->post([self = shared_from_this()] { self->added(); });
-    });
-  }
-
-  void added() {
     if (content_bytes_ > archive_limits.total_bytes_max) {
       return call_->respond(config_invalid(
           dialect_, "the contents exceed " + std::to_string(archive_limits.total_bytes_max) +
                         " bytes; export one group at a time"));
     }
+    archive_.add(*found.item, found.content);
     if (!memory_.grow_to(archive_.bytes())) {
       return call_->respond(config_failed(
           dialect_, {error_code::overloaded, "the client memory budget is exhausted", {}}));
@@ -123,11 +110,6 @@ class config_export : public std::enable_shared_from_this<config_export> {
     response r{200, std::move(*archive), "application/zip", {}};
     r.headers.emplace_back("Content-Disposition", "attachment;filename=" + file_name(now_ms_));
     call_->respond(std::move(r));
-  }
-
-  template <class Work>
-  void aside(Work work) {
-    post_aside(call_, [self = shared_from_this(), work = std::move(work)]() mutable { work(); });
   }
 
   const config_centre_ptr centre_;

@@ -1,8 +1,8 @@
 // config_transfer: export, import and cloning of many configurations. Independent of routes and
 // permissions. nacos/behaviour#archives.
 //
-// Configurations are processed in turn, so a request holds one content at a time, plus the archive
-// during an export. The archive counts against the client memory budget. Limits: archive_limits.
+// An import or a clone holds one content at a time. An export holds all until it has packed them,
+// and they count against the client memory budget. Limits: archive_limits.
 #pragma once
 
 #include "nacos/http/config/config_handler.hpp"

@@ -1,3 +1,5 @@
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <boost/beast/core.hpp>
 #include <boost/beast/http.hpp>
@@ -124,13 +126,12 @@ std::vector<std::pair<std::string, std::string>> parse_header_list(std::string_v
 }
 
 std::string request_path(std::string_view path) {
-  constexpr const char* digits = "0123456789ABCDEF";
   std::string out = path.starts_with('/') ? "" : "/";
   for (const unsigned char c : path) {
     if (c > 0x20 && c < 0x7f) {
       out += static_cast<char>(c);
     } else {
-      out += {'%', digits[c >> 4U], digits[c & 0xfU]};
+      out += fmt::format("%{:02X}", c);
     }
   }
   return out;

@@ -140,17 +140,9 @@ TEST_CASE("check_runs reads any usual encoding, and never passes over a run") {
 
   const std::string twice = "scripted/é 3: torn\nscripted/é 3: torn\n";
   CHECK(check_text("\xef\xbb\xbf" + line + "\r\n\r\n" + line + "\r\n") == twice);
-  auto latin = line + "\r\n" + line + "\r\n";
-  for (int i = 0; i < 2; ++i) latin.replace(latin.find("é"), 2, "\xe9");
-  std::string little = "\xff\xfe";
-  std::string big = "\xfe\xff";
-  for (const char c : latin) {
-    little += {c, '\0'};
-    big += {'\0', c};
-  }
-  CHECK(check_text(little) == twice);
-  CHECK(check_text(big) == twice);
-  CHECK_THROWS_WITH(check_text(little.substr(2)), Contains("byte order mark"));
+  CHECK_THROWS_WITH(check_text(line + "\n{\xe9"),
+                    Contains("runs, line 2, column 2") && Contains("save it as UTF-8"));
+  CHECK_THROWS_WITH(check_text(std::string("{\0}\0", 4)), Contains("save it as UTF-8"));
 
   CHECK(check_text("").empty());
   CHECK_THROWS_WITH(check_text(line + '\n' + head), Contains("runs, line 2: not a run"));

@@ -3,8 +3,8 @@
 #include <nlohmann/json.hpp>
 
 #include "nacos/http/config/config_transfer.hpp"
+#include "nacos/transfer/zip_packing.hpp"
 #include "nacos/transfer/zip_reader.hpp"
-#include "nacos/transfer/zip_writer.hpp"
 #include "tests/http/running_server.hpp"
 #include "tests/http/secured_server.hpp"
 
@@ -20,9 +20,10 @@ using json = nlohmann::json;
 const std::string v1 = "/nacos/v1/cs/configs";
 
 std::string archive_of(const std::vector<std::pair<std::string, std::string>>& files) {
-  http::zip_writer w(1'700'000'000'000);
-  for (const auto& [name, content] : files) w.add(name, content);
-  return std::move(w).finish();
+  std::vector<http::packed_file> packed;
+  packed.reserve(files.size());
+  for (const auto& [name, content] : files) packed.push_back({name, content});
+  return http::pack_zip(std::move(packed), 1'700'000'000'000).value();
 }
 
 std::map<std::string, std::string> files_in(const std::string& archive) {

@@ -4,7 +4,7 @@
 #include <set>
 
 #include "nacos/http/config/config_transfer.hpp"
-#include "nacos/transfer/zip_writer.hpp"
+#include "nacos/transfer/zip_packing.hpp"
 #include "tests/http/running_server.hpp"
 
 namespace config_round_trip_test {
@@ -111,9 +111,10 @@ json import_into(http_client& to, const std::string& tenant, const std::string& 
 }
 
 std::string zip_of(const files& all) {
-  http::zip_writer zip(0);
-  for (const auto& [name, content] : all) zip.add(name, content);
-  auto archive = std::move(zip).finish();
+  std::vector<http::packed_file> packed;
+  packed.reserve(all.size());
+  for (const auto& [name, content] : all) packed.push_back({name, content});
+  auto archive = http::pack_zip(std::move(packed), 0).value();
   // Like Windows, do not declare the names to be UTF-8.
   for (const auto& [mark, flags_at] : {std::pair("PK\3\4", 7U), std::pair("PK\1\2", 9U)}) {
     for (auto at = archive.find(mark); at != std::string::npos; at = archive.find(mark, at + 1)) {
@@ -167,6 +168,16 @@ TEST_CASE("an export of highly compressible content imports again", "[config]") 
   CHECK(import_into(client, "to", exported).at("data") == all_imported(1));
 }
 
+TEST_CASE("an application name must be UTF-8, like the metadata that exports it", "[config]") {
+  const running_server s;
+  auto client = s.connect();
+  const std::string form = "group=g&dataId=a&content=1&appName=";
+  REQUIRE(client.form("POST", configs, form + "%E4%B8%AD").body == "true");
+  CHECK(client.form("POST", configs, form + "%D6%D0").status == 400);
+  const auto exported = client.get(configs + "?export=true").body;
+  CHECK(import_into(client, "to", exported).at("data") == all_imported(1));
+}
+
 TEST_CASE("an export fails rather than drop details that its format cannot hold", "[config]") {
   const running_server s;
   const auto form = "group=g&dataId=a&content=1&schema=" + std::string(20'000, '\1');
@@ -215,9 +226,10 @@ TEST_CASE("an import names each file that it leaves out, and the cause", "[confi
   auto client = s.connect();
   const std::pair<files, const char*> cases[] = {
       {{{"g/\xd6\xd0.yaml", "x"}}, "not UTF-8: g%2F%D6%D0.yaml"},
-      {{{"g/a", "1"}, {"g/a", "2"}}, "Duplicate file: g/a"},
+      {{{"g/a", "1"}, {"g\\a", "2"}}, "Duplicate file: g/a"},
       {{{"g/a", "1"}, {".meta.yml", "g.a.app: shop"}}, "not KEY=VALUE"},
-      {{{"g/a", "1"}, {".meta.yml", "\xff\xfeg\0"s}}, "UTF-16"},
+      {{{"g/a", "1"}, {".meta.yml", "\xff\xfeg\0"s}},
+       ".meta.yml: not UTF-8 text; save it as UTF-8"},
       {{{"dev/g/a", "1"}, {"prod/g/a", "2"}}, "dev/g/a"},
       {{{"g/cipher-aes-db", "secret"}}, "no encryptedDataKey"}};
   for (const auto& [all, cause] : cases) {

@@ -3,8 +3,8 @@
 #include <random>
 
 #include "http/wire/text_forms.hpp"
+#include "nacos/transfer/zip_packing.hpp"
 #include "nacos/transfer/zip_reader.hpp"
-#include "nacos/transfer/zip_writer.hpp"
 
 namespace zip_test {
 
@@ -15,10 +15,8 @@ namespace {
 constexpr zip_limits limits{10, 4U << 20U, 6U << 20U, 200};
 constexpr std::uint64_t now_ms = 1'700'000'000'000;
 
-std::string archive_of(const std::vector<std::pair<std::string, std::string>>& files) {
-  zip_writer w(now_ms);
-  for (const auto& [name, content] : files) w.add(name, content);
-  return std::move(w).finish();
+std::string archive_of(std::vector<packed_file> files) {
+  return pack_zip(std::move(files), now_ms).value();
 }
 
 std::string refusal_of(const std::string& archive, const zip_limits& l = limits) {
@@ -45,19 +43,36 @@ TEST_CASE("packed files unpack unchanged, including empty and incompressible one
     state = state * 1'664'525U + 1'013'904'223U;
     noise.push_back(static_cast<char>(state >> 24U));
   }
-  const std::vector<std::pair<std::string, std::string>> files{
-      {"G/a", "hello"},
-      {"G/empty", ""},
-      {"\xe7\xbb\x84/b", std::string(100'000, 'a')},
-      {"G/noise", noise}};
+  const std::vector<packed_file> files{{"G/a", "hello", "a: \xe7\xbb\x84\n"},
+                                       {"G/empty", ""},
+                                       {"\xe7\xbb\x84/b", std::string(100'000, 'a')},
+                                       {"G/noise", noise}};
   const auto archive = archive_of(files);
   const auto opened = zip_reader::open(archive, limits);
   REQUIRE(opened);
   REQUIRE(opened->files().size() == files.size());
   for (std::size_t i = 0; i < files.size(); ++i) {
-    CHECK(opened->files()[i].name == files[i].first);
-    CHECK(*opened->unpack(opened->files()[i]) == files[i].second);
+    CHECK(opened->files()[i].name == files[i].name);
+    CHECK(opened->files()[i].comment == files[i].comment);
+    CHECK(*opened->unpack(opened->files()[i]) == files[i].content);
   }
+}
+
+TEST_CASE("only a file that would exceed the reader's ratio is left uncompressed") {
+  const std::string large(2U << 20U, 'a');
+  const auto archive =
+      pack_zip({{"large", large}, {"small", std::string(1U << 20U, 'b')}}, now_ms, limits.ratio_max)
+          .value();
+  CHECK(archive.size() < large.size() + 10'000);
+  const auto opened = zip_reader::open(archive, limits);
+  REQUIRE(opened);
+  CHECK((opened->unpack(opened->files().at(0)).value() == large));
+}
+
+TEST_CASE("packing fails for a repeated name, and for a comment that the format cannot hold") {
+  CHECK_FALSE(pack_zip({{"a", "1"}, {"a", "2"}}, now_ms));
+  CHECK(pack_zip({{"a", "1", std::string(zip_comment_bytes_max, 'c')}}, now_ms));
+  CHECK_FALSE(pack_zip({{"a", "1", std::string(zip_comment_bytes_max + 1, 'c')}}, now_ms));
 }
 
 TEST_CASE("archives from other programs are read, with backslashes, folders and comments") {
