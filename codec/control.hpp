@@ -20,16 +20,16 @@ enum class control_kind : std::uint8_t {
   pin = 2,       ///< no version above `number` becomes active; 0 removes the pin
   skip = 3,      ///< the command at index `number` and `term` is not applied
   keep = 4,      ///< the other replicas are rebuilt from node `number`; never in a log
-  // These need level 4. Only set_aside is ever in a log.
+  // Of the next four, only set_aside is ever in a log.
   /// The command at index `number` and `term` is applied with the actors of `handlers` paused.
   /// Without handlers it is an operator's request, in which index 0 means a stuck query.
   set_aside = 5,
   halt = 6,            ///< stop in the handler that hangs there, and respond with a halt_reply
   rebuild = 7,         ///< a replica that is suspended there is rebuilt from another one
   reject_queries = 8,  ///< of the actors of `handlers`
-  /// Level 5. Changes nothing: each replica hashes its state as it is at this entry.
+  /// Changes nothing: each replica hashes its state as it is at this entry.
   compare = 9,
-  /// Level 7. The next command of a timed group gets cluster time, even if that is earlier.
+  /// The next command of a timed group gets cluster time, even if that is earlier.
   reset_time = 10,
 };
 

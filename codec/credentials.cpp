@@ -35,7 +35,7 @@ credentials take_credentials(cursor& c) {
 
 std::string encode(const hello& h, const credentials& by) {
   auto out = encode(h);
-  if (by.secret.empty() || h.protocol < protocol_version) return out;
+  if (by.secret.empty()) return out;
   // msgpack has the number of fields of a short array in its first byte.
   out.front() = static_cast<char>(out.front() + credential_fields);
   string_sink sink{out};

@@ -22,7 +22,7 @@ struct credentials {
   friend bool operator==(const credentials&, const credentials&) = default;
 };
 
-/// A client's hello. Protocol 2 has no field for credentials, and its servers never require them.
+/// A client's hello.
 std::string encode(const hello& h, const credentials& by);
 /// Returns empty credentials if the hello has none.
 raft::expected<credentials, decode_error> decode_credentials(std::string_view hello_body);

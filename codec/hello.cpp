@@ -13,9 +13,8 @@ namespace {
 // Room for what a later protocol may add, all of it within hello_body_bytes_max.
 constexpr std::size_t hello_tokens_max = 64;
 constexpr std::uint32_t fields_max = 32;
-/// As protocol 2 has them; see docs/specification/wire-format.md.
-constexpr std::uint32_t hello_fields_of_2 = 7;
-constexpr std::uint32_t reply_fields_of_2 = 6;
+/// See docs/specification/wire-format.md.
+constexpr std::uint32_t short_reply_fields = 6;
 constexpr std::uint32_t hello_fields = 10;
 constexpr std::uint32_t reply_fields = 10;
 
@@ -43,45 +42,36 @@ hello take_hello(cursor& c) {
   h.address = c.text("hello.address", address_bytes_max);
   // Any other protocol's hello stays readable up to here, so that the refusal can name the version
   // instead of a broken field.
-  if (h.protocol < protocol_oldest || h.protocol > protocol_version) {
-    return h;
-  }
-  const bool is_newest = h.protocol == protocol_version;
-  if (is_newest ? count < hello_fields : count != hello_fields_of_2) {
-    c.refuse("hello", std::to_string(count) + " fields, must be " +
-                          std::to_string(is_newest ? hello_fields : hello_fields_of_2));
+  if (h.protocol != protocol_version) return h;
+  if (count < hello_fields) {
+    c.refuse("hello", std::to_string(count) + " fields, must be " + std::to_string(hello_fields));
   }
   h.birth = c.number("hello.birth");
-  if (is_newest) {
-    h.level = take_level(c, "hello.level");
-    h.lineage = take_lineage(c, "hello.lineage");
-  }
+  h.level = take_level(c, "hello.level");
+  h.lineage = take_lineage(c, "hello.lineage");
   return h;  // what a later version has added is not looked at
 }
 
 hello_reply take_hello_reply(cursor& c) {
   hello_reply h;
-  const std::uint32_t count = c.array("hello_reply", reply_fields_of_2, fields_max);
+  const std::uint32_t count = c.array("hello_reply", short_reply_fields, fields_max);
   h.code = take_code(c, "hello_reply.code");
   h.message = c.text("hello_reply.message", message_bytes_max);
   h.cluster = c.text("hello_reply.cluster", cluster_bytes_max);
   h.node = raft::node_id{c.number("hello_reply.node")};
   h.incarnation = c.number("hello_reply.incarnation");
   h.birth = c.number("hello_reply.birth");
-  if (count < reply_fields) {
-    if (count != reply_fields_of_2) {
-      c.refuse("hello_reply", std::to_string(count) + " fields, must be " +
-                                  std::to_string(reply_fields_of_2) + " or at least " +
-                                  std::to_string(reply_fields));
-    }
-    h.protocol = protocol_oldest;
-    h.code = code_for(h.protocol, h.code);  // it knows no other
+  if (count == short_reply_fields && h.code != error_code::ok) {
+    h.protocol = 0;
     return h;
   }
+  if (count < reply_fields) {
+    c.refuse("hello_reply",
+             std::to_string(count) + " fields, must be at least " + std::to_string(reply_fields));
+  }
   h.protocol = static_cast<std::uint32_t>(c.number("hello_reply.protocol", UINT32_MAX));
-  if (h.protocol <= protocol_oldest) {
-    c.refuse("hello_reply.protocol",
-             "this version must have " + std::to_string(reply_fields_of_2) + " fields");
+  if (h.protocol < protocol_version) {
+    c.refuse("hello_reply.protocol", "must be at least " + std::to_string(protocol_version));
   }
   h.level = take_level(c, "hello_reply.level");
   h.lineage = take_lineage(c, "hello_reply.lineage");
@@ -95,8 +85,7 @@ std::string encode(const hello& h) {
   std::string out;
   string_sink sink{out};
   string_packer p(sink);
-  const bool is_newest = h.protocol > protocol_oldest;
-  p.pack_array(is_newest ? hello_fields : hello_fields_of_2);
+  p.pack_array(hello_fields);
   p.pack_uint32(h.protocol);
   pack_text(p, cut_text(h.cluster, cluster_bytes_max));
   pack(p, h.node);
@@ -104,11 +93,9 @@ std::string encode(const hello& h) {
   p.pack_uint64(h.incarnation);
   pack_text(p, cut_text(h.address, address_bytes_max));
   p.pack_uint64(h.birth);
-  if (is_newest) {
-    p.pack_uint32(static_cast<std::uint32_t>(h.level));
-    pack(p, h.lineage.group);
-    p.pack_uint64(h.lineage.number);
-  }
+  p.pack_uint32(static_cast<std::uint32_t>(h.level));
+  pack(p, h.lineage.group);
+  p.pack_uint64(h.lineage.number);
   return out;
 }
 
@@ -116,21 +103,20 @@ std::string encode(const hello_reply& h) {
   std::string out;
   string_sink sink{out};
   string_packer p(sink);
-  const bool is_newest = h.protocol > protocol_oldest;
-  p.pack_array(is_newest ? reply_fields + (h.rescue.empty() ? 0U : 1U) : reply_fields_of_2);
-  p.pack_uint16(static_cast<std::uint16_t>(code_for(h.protocol, h.code)));
+  const bool is_short = h.protocol < protocol_version;
+  p.pack_array(is_short ? short_reply_fields : reply_fields + (h.rescue.empty() ? 0U : 1U));
+  p.pack_uint16(static_cast<std::uint16_t>(h.code));
   pack_text(p, cut_text(h.message, message_bytes_max));
   pack_text(p, cut_text(h.cluster, cluster_bytes_max));
   pack(p, h.node);
   p.pack_uint64(h.incarnation);
   p.pack_uint64(h.birth);
-  if (is_newest) {
-    p.pack_uint32(h.protocol);
-    p.pack_uint32(static_cast<std::uint32_t>(h.level));
-    pack(p, h.lineage.group);
-    p.pack_uint64(h.lineage.number);
-    if (!h.rescue.empty()) pack_binary(p, h.rescue);
-  }
+  if (is_short) return out;
+  p.pack_uint32(h.protocol);
+  p.pack_uint32(static_cast<std::uint32_t>(h.level));
+  pack(p, h.lineage.group);
+  p.pack_uint64(h.lineage.number);
+  if (!h.rescue.empty()) pack_binary(p, h.rescue);
   return out;
 }
 

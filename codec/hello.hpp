@@ -15,8 +15,6 @@
 namespace troupe::codec {
 
 constexpr std::uint32_t protocol_version = 3;
-/// Spoken with whoever does not know the newest one: nodes and clients of the first release.
-constexpr std::uint32_t protocol_oldest = 2;
 
 struct hello {
   std::uint32_t protocol = protocol_version;
@@ -26,7 +24,6 @@ struct hello {
   std::uint64_t incarnation = 0;  ///< start counter of the node
   std::string address;            ///< host:port where the sender accepts peers; empty from a client
   std::uint64_t birth = 0;        ///< names the sender's data directory; 0 from a client
-  // From protocol 3 on.
   group_level level = group_level::level_0;  ///< the newest that the sender knows
   codec::lineage lineage;                  ///< names the cluster for good, beside its id
   friend bool operator==(const hello&, const hello&) = default;
@@ -39,9 +36,9 @@ struct hello_reply {
   raft::node_id node;
   std::uint64_t incarnation = 0;
   std::uint64_t birth = 0;
-  /// What the sender speaks from now on, or would have spoken.
+  /// Below protocol_version, the reply is a rejection that ends after `birth`: the form that the
+  /// programs of earlier protocols read and write.
   std::uint32_t protocol = protocol_version;
-  // From protocol 3 on; as in `hello`.
   group_level level = group_level::level_0;
   codec::lineage lineage;
   std::string rescue{};  ///< with a rejection: empty, or an encoded rescue_notice

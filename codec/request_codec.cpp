@@ -113,13 +113,6 @@ std::vector<member_address> take_members(cursor& c) {
 
 }  // namespace
 
-error explain_unknown_wait(const error& why) {
-  if (why.code != error_code::unknown_group || why.message.find(wait_mark) == std::string::npos) {
-    return why;
-  }
-  return {error_code::refused, "a node runs a release whose queries cannot wait; upgrade it", {}};
-}
-
 void append_request(const request& r, std::string& out) {
   string_sink sink{out};
   string_packer p(sink);
@@ -143,17 +136,16 @@ void append_request(const request& r, std::string& out) {
   pack_binary(p, r.data.view());
 }
 
-void append_reply(const request_reply& r, std::string& out, std::uint32_t protocol) {
+void append_reply(const request_reply& r, std::string& out) {
   string_sink sink{out};
   string_packer p(sink);
   p.pack_array(7);
   p.pack_uint64(r.id);
-  p.pack_uint16(static_cast<std::uint16_t>(code_for(protocol, r.code)));
+  p.pack_uint16(static_cast<std::uint16_t>(r.code));
   pack_text(p, cut_text(r.message, message_bytes_max));
   pack_text(p, cut_text(r.leader, address_bytes_max));
   pack(p, r.index);
   pack(p, r.term);
-  // Receivers that know no reasons ignore an error's data.
   const auto reason = static_cast<char>(r.reason);
   pack_binary(p, reason == 0 ? r.data.view() : std::string_view(&reason, 1));
 }

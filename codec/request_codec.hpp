@@ -36,8 +36,7 @@ struct request {
   bool forwarded = false;        ///< sent by a node on behalf of a client: never forwarded again
   std::optional<raft::term> expected_term;
   raft::bytes data;
-  /// See query_options::after. It is sent as a suffix of `group`, `NAME>INDEX`, so that an earlier
-  /// release rejects the query instead of ignoring the condition.
+  /// See query_options::after. It is sent as a suffix of `group`, `NAME>INDEX`.
   std::optional<raft::log_index> after{};
   friend bool operator==(const request&, const request&) = default;
 };
@@ -60,14 +59,9 @@ struct member_address {
   friend bool operator==(const member_address&, const member_address&) = default;
 };
 
-/// Replaces the error with which an earlier release rejects a query that has `after`.
-error explain_unknown_wait(const error& why);
-
 /// Appended to `out`; a requests (replies) frame body is any number of these one after the other.
 void append_request(const request& r, std::string& out);
-/// `protocol`: what the reader speaks.
-void append_reply(const request_reply& r, std::string& out,
-                  std::uint32_t protocol = protocol_version);
+void append_reply(const request_reply& r, std::string& out);
 /// `data` fields point into `body`'s buffer.
 raft::expected<std::vector<request>, decode_error> decode_requests(const raft::bytes& body);
 raft::expected<std::vector<request_reply>, decode_error> decode_replies(const raft::bytes& body);

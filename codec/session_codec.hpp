@@ -22,11 +22,10 @@ struct session_header {
   friend bool operator==(const session_header&, const session_header&) = default;
 };
 
-/// In a command's `ttl_ms`: apply it only after its predecessor. Groups below level 5 ignore that
-/// field in a command, so a client need not know the level.
+/// In a command's `ttl_ms`: apply it only after its predecessor. Entries below level 5 ignore it.
 inline constexpr std::uint64_t session_in_order = 1;
 /// The message of the `overloaded` error for such a command that arrives too early. Clients compare
-/// it: do not change. It has no code of its own, because an older node may forward the response.
+/// it: do not change.
 inline constexpr std::string_view session_out_of_order = "session: out of order";
 
 struct session_command {

@@ -24,8 +24,7 @@ struct traced_group {
   std::string group;
 };
 
-/// Replaces the group name in a request. An older node responds with unknown_group, whereas an
-/// extra field would make it close the connection.
+/// Replaces the group name in a request, which has no field for a trace.
 std::string encode_traced_group(const traced_group& traced);
 std::optional<traced_group> decode_traced_group(std::string_view name);
 

@@ -21,15 +21,9 @@ group_catalog::listed page_in(const result& replied) {
 
 completion with_identity(std::function<void(group_catalog::identified)> done) {
   return [done = std::move(done)](const result& r) {
-    const auto [name, id] = codec::split_exact_name(r ? r->data.view() : "");
-    group_catalog::identified found = group_identity{std::string(name), id};
-    if (id.is_none()) {
-      const error older{error_code::refused,
-                        "the node runs a release that does not report a group's ID; upgrade it",
-                        {}};
-      found = raft::unexpected(r ? older : r.error());
-    }
-    actors::call_back(done, std::move(found));
+    if (!r) return actors::call_back(done, group_catalog::identified(raft::unexpected(r.error())));
+    const auto [name, id] = codec::split_exact_name(r->data.view());
+    actors::call_back(done, group_catalog::identified(group_identity{std::string(name), id}));
   };
 }
 

@@ -1,7 +1,6 @@
 #include "node/level_raising.hpp"
 
 #include <algorithm>
-#include <atomic>
 #include <charconv>
 #include <map>
 #include <string>
@@ -10,7 +9,6 @@
 #include "actors/gather.hpp"
 #include "actors/logging.hpp"
 #include "actors/recent_events.hpp"
-#include "codec/feature.hpp"
 #include "node/node_internals.hpp"
 
 namespace troupe::groups {
@@ -58,8 +56,7 @@ error why_level_stays(const failed_nodes& failed) {
   std::vector<raft::node_id> older;
   std::vector<raft::node_id> absent;
   for (const auto& [id, why] : failed) {
-    const bool is_older = why.code == error_code::unknown_group || why.code == error_code::refused;
-    (is_older ? older : absent).push_back(id);
+    (why.code == error_code::refused ? older : absent).push_back(id);
   }
   if (!older.empty()) {
     return {error_code::refused,
@@ -95,26 +92,15 @@ bool is_known_voter(const node::internals& node, raft::node_id peer, std::uint64
 
 }  // namespace
 
-void serve_levels(node::internals& on, std::function<error()> start_directory) {
-  const auto lacks_directory = std::make_shared<std::atomic<bool>>(start_directory != nullptr);
-  auto start = [start_directory = std::move(start_directory)] {
-    const auto why = start_directory();
-    if (why.code != error_code::ok) actors::log_error("the directory: {}", why.message);
-  };
-  on.others->serve(level_part, [&on, lacks_directory, start = std::move(start)](
-                                   const raft::bytes& payload, const completion& done) {
+void serve_levels(node::internals& on) {
+  on.others->serve(level_part, [&on](const raft::bytes& payload, const completion& done) {
     const auto request = payload.view();
     const auto level = codec::group_level{
         request.size() == 2 ? static_cast<std::uint8_t>(request.back()) : UINT32_MAX};
     if (level > codec::newest_group_level) {
       return done(raft::unexpected(error{error_code::refused, "unknown feature level", {}}));
     }
-    if (level_step{request.front()} == level_step::adopt) {
-      announce_level(on, level);
-      if (supports(level, codec::feature::placement) && lacks_directory->exchange(false)) {
-        actors::spawn_blocking(on.system(), [start] { start(); });
-      }
-    }
+    if (level_step{request.front()} == level_step::adopt) announce_level(on, level);
     done(response{});
   });
 }
@@ -148,7 +134,7 @@ void adopt_level_of(node::internals& on, raft::node_id peer, const codec::hello_
     if (!on.facts->nodes->admit(from)) adopt_level(on, codec::group_level{level});
   };
   // The peer may belong to another cluster of the same name, and the lineages need not show that:
-  // below level 2 this node has none for the directory. An empty node has no rollback to lose.
+  // this node may have none for the directory yet. An empty node has no rollback to lose.
   if (is_known_voter(on, peer, rejection.birth)) return adopt();
   actors::spawn_blocking(on.system(), [&on, adopt] {
     if (!on.log->has_history()) adopt();

@@ -18,9 +18,8 @@
 
 namespace troupe::groups {
 
-/// From now on the node can adopt levels. `start_directory` may be empty; otherwise it is called
-/// once, on a thread that may block, when the node adopts level 2 or more.
-void serve_levels(node::internals& on, std::function<error()> start_directory);
+/// From now on the node can adopt levels.
+void serve_levels(node::internals& on);
 
 /// All nodes adopt this program's newest level, if all respond and support it. Idempotent. `done`
 /// is called once, on any thread. Errors: unreachable and refused, if nothing was changed;

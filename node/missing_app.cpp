@@ -5,7 +5,6 @@
 
 #include "cluster/directory/app_table.hpp"
 #include "cluster/directory/cluster_directory.hpp"
-#include "cluster/directory/level_check.hpp"
 #include "codec/group_name.hpp"
 #include "node/node_internals.hpp"
 
@@ -17,8 +16,7 @@ error no_such_app(const std::string& name) {
 }
 
 bool may_have_app(node& on, const std::string& name) {
-  return on.inside().cluster && codec::is_valid_group_name(name) &&
-         check_placement_level(*on.inside().facts, "an app").code != error_code::refused;
+  return on.inside().cluster && codec::is_valid_group_name(name);
 }
 
 /// An app that other nodes declare is about to be created.

@@ -12,7 +12,6 @@
 #include "cluster/planning/group_changer.hpp"
 #include "cluster/planning/replica_keeper.hpp"
 #include "cluster/planning/shard_readiness.hpp"
-#include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "groups/gated_processor.hpp"
 #include "groups/processing/processor_host.hpp"
@@ -78,17 +77,13 @@ error start_directory(node::internals& node) {
                                                              const auto alive = stored.lock();
                                                              return !alive || alive->is_adding();
                                                            });
-  const std::function<error()> start = [&node] {
-    node.upkeep->start(node.system());
-    return node.add(
-        {.name = std::string(codec::directory_group_name),
-         .id = placement::directory_group,
-         .make_processor = groups::host_maker(node.cluster->make_processor(), node.queries),
-         .gate = groups::make_directory_gate(node.cluster)});
-  };
-  const bool waits_for_level = !supports(node.facts->level_max, codec::feature::placement);
-  groups::serve_levels(node, waits_for_level ? start : nullptr);
-  return waits_for_level ? error{} : start();
+  groups::serve_levels(node);
+  node.upkeep->start(node.system());
+  return node.add(
+      {.name = std::string(codec::directory_group_name),
+       .id = placement::directory_group,
+       .make_processor = groups::host_maker(node.cluster->make_processor(), node.queries),
+       .gate = groups::make_directory_gate(node.cluster)});
 }
 
 std::vector<groups::group_entry_ptr> without_directory(std::vector<groups::group_entry_ptr> all) {

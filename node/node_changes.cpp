@@ -8,7 +8,6 @@
 #include "actors/deadline.hpp"
 #include "actors/watched_future.hpp"
 #include "cluster/directory/cluster_directory.hpp"
-#include "cluster/directory/level_check.hpp"
 #include "cluster/placement/planner/node_checks.hpp"
 #include "cluster/placement/wording.hpp"
 #include "cluster/planning/node_reports.hpp"
@@ -65,8 +64,6 @@ error check_options(const placement_options& options) {
 /// From then on the directory decides who is a member, so it must first have recorded them all.
 void enable_once(const node::internals& via, const placement::enable_placement& wanted,
                  const outcome_handler& done) {
-  const auto level = groups::check_placement_level(*via.facts, "placement");
-  if (level.code == error_code::refused) return done(level);
   via.cluster->catch_up([facts = via.facts, cluster = via.cluster, wanted, done](error why) {
     if (why.code != error_code::ok) return done(std::move(why));
     const auto members = facts->nodes->addresses();

@@ -225,6 +225,14 @@ std::optional<start_failure> node::internals::check() {
     return start_failure{"election-priority", std::to_string(options.election_priority) +
                                                   " is not 1 (leads last) to 4 (leads first)"};
   }
+  if (options.level_max < codec::oldest_live_level) {
+    return start_failure{"level-max",
+                         worded("the value", "node_options::level_max") + " is " +
+                             std::to_string(static_cast<std::uint32_t>(options.level_max)) +
+                             ", but this version cannot hold a cluster below feature level " +
+                             std::to_string(static_cast<std::uint32_t>(codec::oldest_live_level)) +
+                             "; raise it, or leave it unset"};
+  }
   if (options.tls && options.tls->settings().certificate.empty()) {
     return start_failure{"tls-certificate", "is not set, and a node with TLS needs one"};
   }
@@ -264,7 +272,7 @@ void node::internals::start_io() {
 }
 
 void node::internals::start_content_checker() {
-  checker_ = std::make_shared<groups::content_checker>(*system_, *this, snapshotter);
+  checker_ = std::make_shared<groups::content_checker>(*system_, *this);
   monitors->on_comparison([this](raft::group_id group) { checker_->reached(group); });
   others->serve(std::string(groups::hash_question),
                 [this](const raft::bytes& request, completion done) {

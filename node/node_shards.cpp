@@ -12,7 +12,7 @@
 #include "cluster/planning/replica_keeper.hpp"
 #include "cluster/planning/shard_readiness.hpp"
 #include "cluster/planning/worker_app_rules.hpp"
-#include "codec/feature.hpp"
+#include "codec/group_level.hpp"
 #include "node/factory_watch.hpp"
 #include "node/node_internals.hpp"
 
@@ -212,13 +212,7 @@ void node::internals::start_replica_keeper() {
              app->registration == shard.registration;
     }
     persistence::status raise_level() override {
-      // The node has seen the kind in the directory, perhaps in a snapshot, so the level is agreed.
-      bool has_kinds = false;
-      read_directory([&](const placement::directory& state) {
-        has_kinds = std::ranges::any_of(state.apps, [](auto& app) { return app.second.is_kind(); });
-      });
-      const auto needed = has_kinds ? codec::feature::kinds : codec::feature::shards;
-      return node_.raise_level(level_of(needed));
+      return node_.raise_level(codec::oldest_live_level);
     }
     bool start(raft::group_id id, const persistence::replica_record& shard) override {
       if (node_.groups->find(shard.name())) return false;

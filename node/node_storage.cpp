@@ -91,9 +91,7 @@ void node::internals::start_disk_keeper() {
 std::optional<start_failure> node::internals::look_for_copy() {
   const auto& path = options.data_directory;
   auto in_doubt = log->groups_with_history();
-  if (!in_doubt.empty() && supports(options.level_max, codec::feature::shards)) {
-    in_doubt.insert(groups::unknown_shards);
-  }
+  if (!in_doubt.empty()) in_doubt.insert(groups::unknown_shards);
   auto found = persistence::find_copied_logs(path, in_doubt);
   if (!found) return from_status(path, found.error());
   if (found->groups.empty()) return std::nullopt;

@@ -9,27 +9,13 @@
 #include "actors/logging.hpp"
 #include "cluster/directory/app_table.hpp"
 #include "cluster/directory/cluster_directory.hpp"
-#include "cluster/directory/level_check.hpp"
 #include "cluster/planning/node_reports.hpp"
 #include "cluster/planning/replica_keeper.hpp"
 #include "cluster/planning/shard_readiness.hpp"
-#include "codec/feature.hpp"
 #include "node/node_internals.hpp"
 
 namespace troupe::groups {
 namespace {
-
-error check_worker_level(const node_facts& facts, const neighbours& others) {
-  constexpr auto needed = level_of(codec::feature::worker_apps);
-  if (facts.nodes->agreed() >= needed) return {};
-  const bool knows_all = std::ranges::all_of(others.others(), &neighbours::other::is_connected);
-  if (reachable_level(facts) >= needed || (!knows_all && facts.level_max >= needed)) {
-    return {error_code::no_leader, "waits for all nodes to agree on feature level 3", {}};
-  }
-  return {error_code::refused,
-          "workers need feature level 3. Upgrade every node, then run troupectl finish-upgrade",
-          {}};
-}
 
 /// Reads the directory, creates the app if it is missing, and waits for the replica keeper.
 class pending_registration : public std::enable_shared_from_this<pending_registration> {
@@ -60,8 +46,7 @@ class pending_registration : public std::enable_shared_from_this<pending_registr
     if (is_used_by_program(parts_, wanted_.name)) {
       return refusal("the server's program uses this name. Rename the app");
     }
-    const auto why = check_worker_level(*parts_.facts, *others_);
-    return why.code == error_code::refused ? refusal(why.message) : why;
+    return {};
   }
 
   void read_directory() {
@@ -109,7 +94,7 @@ class pending_registration : public std::enable_shared_from_this<pending_registr
       return fail(refusal(outcome.why.message));
     }
     if (outcome.why.code != error_code::refused) return fail(outcome.why);
-    // The directory's level is about to rise, or nodes have yet to describe themselves.
+    // Nodes have yet to describe themselves.
     fail({error_code::no_leader, "the app cannot be created yet: " + outcome.why.message, {}});
   }
 
@@ -144,10 +129,6 @@ class pending_registration : public std::enable_shared_from_this<pending_registr
 };
 
 }  // namespace
-
-error check_level_for_workers(node& on) {
-  return check_worker_level(*on.inside().facts, *on.inside().others);
-}
 
 void register_worker_app(node& on, worker_app_request wanted,
                          std::function<void(registration_result)> done) {

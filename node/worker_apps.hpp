@@ -16,9 +16,6 @@ namespace troupe::groups {
 
 using registration_result = raft::expected<std::uint64_t, error>;
 
-/// Errors: refused (an operator must raise the feature level), no_leader (it may rise by itself).
-error check_level_for_workers(node& on);
-
 /// Creates the app unless it exists; safe to repeat and to race. Never blocks. `done` is called
 /// once, on any thread, with the app's registration. This node then has the app, although its
 /// shards may still be electing leaders. Errors: invalid_argument, refused, unknown_group (the app

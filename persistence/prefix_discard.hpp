@@ -27,7 +27,7 @@ inline void erase_prefix(state_batch& batch, std::string_view prefix) {
 }
 
 /// No key with this prefix may ever be written again: a later write could be lost. It costs a flush
-/// and some compactions, so use erase_prefix() for a few thousand keys. Needs feature level 3.
+/// and some compactions, so use erase_prefix() for a few thousand keys.
 inline void discard_prefix(state_batch& batch, std::string_view prefix) {
   auto* const in_bulk = dynamic_cast<discards_prefixes*>(&batch);
   in_bulk != nullptr ? in_bulk->discard(prefix) : erase_prefix(batch, prefix);

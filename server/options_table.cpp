@@ -25,6 +25,13 @@ outcome number(const setting& self, o& options, const std::string& text) {
                options.*Field);
 }
 
+outcome held_level(const setting& self, o& options, const std::string& text) {
+  const auto stored = number<&o::level_max>(self, options, text);
+  if (stored) return {};
+  return raft::unexpected(stored.error() +
+                          "; this version runs at no other feature level, so change or remove it");
+}
+
 template <auto Field>
 outcome toggle(const setting&, o& options, const std::string& text) {
   return store(parse_switch(text), options.*Field);
@@ -86,8 +93,9 @@ const setting settings[] = {
      "N",
      newest_level_text,
      "keeps a rollback possible: the feature level stays at N until troupectl finish-upgrade",
-     number<&o::level_max>,
-     {.least = 0, .most = static_cast<std::uint64_t>(codec::newest_group_level)}},
+     held_level,
+     {.least = static_cast<std::uint64_t>(codec::oldest_live_level),
+      .most = static_cast<std::uint64_t>(codec::newest_group_level)}},
     {node,
      "zone",
      "NAME",
@@ -237,7 +245,7 @@ const setting settings[] = {
      "require a user or a token for HTTP; without it, every request is allowed", toggle<&o::auth>},
     {access, "auth-clients", "", "false",
      "require an account for native clients at --listen: an administrator, or a user with @actor: "
-     "permissions; clients of protocol 2 cannot send credentials",
+     "permissions",
      toggle<&o::auth_clients>},
     {access,
      "auth-token-key",

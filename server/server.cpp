@@ -13,10 +13,8 @@
 #include "actors/recent_events.hpp"
 #include "actors/system_clock.hpp"
 #include "backup/placed_restore.hpp"
-#include "cluster/directory/level_check.hpp"
 #include "cluster/planning/node_reports.hpp"
 #include "codec/address.hpp"
-#include "codec/feature.hpp"
 #include "codec/release.hpp"
 #include "groups/requests/shard_names.hpp"
 #include "http/access/client_check.hpp"
@@ -202,9 +200,6 @@ http::server_parts http_parts_of(const std::shared_ptr<node>& running,
       },
       [running](const std::string& name, auto done) {
         groups::check_not_being_restored(*running, name, std::move(done));
-      },
-      [facts = running->inside().facts](codec::feature wanted) {
-        return codec::supports(groups::reachable_level(*facts), wanted);
       }};
   parts.extensions.push_back(http::actors_extension(apps));
   parts.extensions.push_back(http::activity_extension(

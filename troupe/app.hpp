@@ -26,8 +26,8 @@ namespace troupe {
 /// options.
 enum class cancellation_rule : std::uint8_t {
   interrupt,  ///< the default: one wait for a sleep, a signal or a child throws `cancelled`
-  stop,       ///< steps in flight end, and all later ones throw run_cancelled; needs level 4
-  /// Like `stop`, but a run is either done or undone, together with its children; needs level 7.
+  stop,       ///< steps in flight end, and all later ones throw run_cancelled
+  /// Like `stop`, but a run is either done or undone, together with its children.
   strict,
 };
 

@@ -103,7 +103,7 @@ class context {
     post(durable::type_of<Actor>(), key, durable::type_of<Message>(), &message, false);
   }
   /// Like send() with a workflow's input, but replaces a run that has ended, as ref::start_again()
-  /// does. Use it for a key that recurs, such as that of a nightly job. Needs feature level 7.
+  /// does. Use it for a key that recurs, such as that of a nightly job.
   template <class Workflow, class Input>
   void start_again(std::string_view key, const Input& input) {
     check_receiver<Workflow, Input>();

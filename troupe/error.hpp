@@ -59,7 +59,7 @@ constexpr bool is_full(error_code code) {
 
 /// Why a request to an app was refused. The values are stored and on the wire: never renumber them.
 enum class error_reason : std::uint8_t {
-  unspecified = 0,     ///< any other error, and most below feature level 5
+  unspecified = 0,     ///< any other error
   rejected = 1,        ///< the handler rejected the request on purpose
   handler_failed = 2,  ///< the handler threw, broke a rule, or crashed its workers
   app_stopped = 3,     ///< the app is being restored, or has not been started since

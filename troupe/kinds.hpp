@@ -90,7 +90,7 @@ struct group_page {
 /// must not block. See troupe::group for where a future may be waited for. A change continues
 /// through elections until it is done or its timeout has passed. These errors are common to all:
 ///   invalid_argument   the name is malformed
-///   refused            no node has added the kind, or the cluster is below feature level 6
+///   refused            no node has added the kind
 ///   overloaded         16,384 changes are in progress on the node
 ///   no_leader          the timeout has passed, and nothing was changed
 ///   outcome_unknown    the change may have been made, or may still finish; repeat the call
@@ -139,8 +139,8 @@ class group_catalog {
       const std::string& group, std::chrono::milliseconds timeout = group_change_timeout);
 
   /// Replaces the kind's placement, which the cluster stores. After success, new groups follow it,
-  /// and the replicas of the others are being moved. Needs placement, feature level 7 and, from a
-  /// client, an administrator. Further error: refused (the cluster's nodes cannot meet it).
+  /// and the replicas of the others are being moved. Needs placement and, from a client, an
+  /// administrator. Further error: refused (the cluster's nodes cannot meet it).
   void place_kind(const std::string& kind, const kind_placement& wanted,
                   std::chrono::milliseconds timeout, std::function<void(error)> done);
   [[nodiscard]] std::future<error> place_kind(

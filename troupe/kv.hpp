@@ -1,5 +1,5 @@
 // kv: a client of the key-value store, with TTLs, transactions and watches. Independent of HTTP.
-// Its writes and watches need feature level 2; builtin.hpp has the plain requests, which do not.
+// builtin.hpp has the plain requests.
 //
 // Callbacks run on any thread and must not block. Do not wait for a future in a callback.
 #pragma once

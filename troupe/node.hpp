@@ -77,7 +77,7 @@ struct node_options {
   /// bootstrap although some are permanently lost.
   bool begin_incomplete = false;
   /// The highest feature level that groups may activate. Keep it at the current level to allow a
-  /// rollback; see docs/how-to/upgrade.md.
+  /// rollback; see docs/how-to/upgrade.md. A level below that of the previous release is invalid.
   feature_level level_max = codec::newest_group_level;
   /// Native client connections; more are rejected. Peers have separate slots.
   std::size_t clients_max = 4096;

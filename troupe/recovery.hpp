@@ -1,9 +1,8 @@
 // recovery: backup, restore and rescue for a program that embeds its nodes. troupectl does the same
 // through HTTP, with the same files. Independent of HTTP. Link troupe::troupe.
 //
-// The cluster must be at feature level 6. Call a function on any one node. Each blocks until it is
-// done, so it fails with invalid_argument on one of the node's own threads. After node::stop() it
-// fails with shutting_down.
+// Call a function on any one node. Each blocks until it is done, so it fails with invalid_argument
+// on one of the node's own threads. After node::stop() it fails with shutting_down.
 #pragma once
 
 #include <chrono>

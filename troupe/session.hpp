@@ -35,9 +35,9 @@ class session {
   /// Like group::propose(), but retries until the command has a result, the timeout passes, or the
   /// node or client stops. The command is applied at most once.
   ///
-  /// From feature level 5, commands are applied in the order of the propose() calls, even if many
-  /// are in flight during a failover. A command that fails does not stop later ones, and is never
-  /// applied after one of them. Completions may run in any order. Errors:
+  /// Commands are applied in the order of the propose() calls, even if many are in flight during a
+  /// failover. A command that fails does not stop later ones, and is never applied after one of
+  /// them. Completions may run in any order. Errors:
   ///   overloaded        64 commands of this session are already in flight
   ///   session_expired   the command was not applied; open a new session
   ///   term_mismatch     the leader's term is not `expected_term`; the command was not applied

@@ -18,7 +18,7 @@
 // The function runs again from its start whenever a wait can end, and gets the recorded results of
 // its earlier steps. It must therefore be deterministic, like any handler. A wait without a result
 // leaves the function by a private exception, so destructors run each time. A wait in a destructor
-// or another noexcept function makes the run stuck; below feature level 4 it ends the process.
+// or another noexcept function makes the run stuck.
 #pragma once
 
 #include <cstdint>
@@ -80,7 +80,7 @@ struct step_limit {
   std::string name{};
   int max = 1;        ///< 1 to 1,000,000
   std::string key{};  ///< such as a tenant
-  /// Up to 31 days; 0 is no rate. Needs feature level 5.
+  /// Up to 31 days; 0 is no rate.
   std::chrono::milliseconds per{};
 };
 
@@ -105,7 +105,7 @@ class any_step {
   /// Gives up on an effect, at the next wait without a result or the end of the function. It gets
   /// no further attempt, and a running one sees attempt::is_cancelled(). get() still gives its real
   /// outcome, or step_failed if it never began. If it may have run and the function does not get
-  /// its value, it is undone even if the run completes. Needs feature level 5.
+  /// its value, it is undone even if the run completes.
   ///
   ///     const auto room = w.effect(reserve{guest}).undo(release{guest});
   ///     if (!room.get_for(std::chrono::minutes{1})) room.cancel();
@@ -239,12 +239,12 @@ class workflow {
   /// metrics: steps and results must not depend on it.
   [[nodiscard]] bool is_replaying() const;
   /// Stores up to 16 KiB of the declared type, which `status` returns and watchers get. It is not
-  /// a step, and only the last value before the run waits or ends counts. Needs feature level 5.
+  /// a step, and only the last value before the run waits or ends counts.
   template <class T>
   void set_progress(const T& value) {
     set_progress(durable::type_of<T>(), std::addressof(value));
   }
-  /// Whether the journal is 80% full. Below feature level 4, only its steps count.
+  /// Whether the journal is 80% full.
   [[nodiscard]] bool should_restart();
 
   /// Calls `code`, and returns its result. A cancellation does not affect its steps and waits.
@@ -308,7 +308,7 @@ class workflow {
   }
 
   /// Like child(), but the new run belongs to no other, and the step ends once it has started.
-  /// Use result_of() for its result. Needs feature level 7.
+  /// Use result_of() for its result.
   template <class Workflow, class Input>
   step<void> detached_child(std::string_view key, const Input& input) {
     static_assert(durable::workflow_type<Workflow>,
@@ -320,7 +320,7 @@ class workflow {
   }
 
   /// The result of another run, once that has ended. The step fails if that run fails or does not
-  /// exist. A cancellation interrupts the wait, and does not reach that run. Needs feature level 5.
+  /// exist. A cancellation interrupts the wait, and does not reach that run.
   template <class Workflow>
   [[nodiscard]] auto result_of(std::string_view key) {
     static_assert(durable::workflow_type<Workflow>,
@@ -400,15 +400,14 @@ class ref<Workflow> : public ref<durable::run_actor<Workflow>> {
                                                  const call_options& options = {}) const {
     return this->call(input, options);
   }
-  /// Like start(), but replaces a run that has ended. Returns whether a run has begun. Needs
-  /// feature level 6.
+  /// Like start(), but replaces a run that has ended. Returns whether a run has begun.
   [[nodiscard]] std::future<outcome<bool>> start_again(const durable::run_input_t<Workflow>& input,
                                                        const call_options& options = {}) const {
     return this->template call_encoded<bool>(durable::encode_start_again(this->encode(input)),
                                              options);
   }
   /// Starts the run unless it exists, and signals it, in one command. An unfinished run keeps its
-  /// own input, and a finished one rejects the command. Needs feature level 5.
+  /// own input, and a finished one rejects the command.
   template <class Signal>
   [[nodiscard]] std::future<outcome<void>> start_and_signal(
       const durable::run_input_t<Workflow>& input, const Signal& queued,
@@ -416,7 +415,6 @@ class ref<Workflow> : public ref<durable::run_actor<Workflow>> {
     return this->template call_encoded<void>(encode_both(input, queued), options);
   }
   /// Like start_and_signal(), but replaces a run that has ended. Returns whether a run has begun.
-  /// Needs feature level 6.
   template <class Signal>
   [[nodiscard]] std::future<outcome<bool>> start_again_and_signal(
       const durable::run_input_t<Workflow>& input, const Signal& queued,

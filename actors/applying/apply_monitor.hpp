@@ -203,7 +203,7 @@ class apply_monitor {
   void allow_queries(const std::string& actor, raft::log_index index);
 
   // ---- proposals from apply ---------------------------------------------------------------------
-  /// From level 2 on: before that, a node of an older release would apply the entry differently.
+  /// From level 2 on. Earlier entries were applied without it, and must replay to the same result.
   void start_deferring() { defers_ = true; }
   /// Fails the deferred proposals whose deadline is not after `now`.
   void expire_deferred(clock::time_point now);

@@ -43,8 +43,7 @@ class peer_dialer::attempt : public std::enable_shared_from_this<peer_dialer::at
         names_(io, std::move(options.names)),
         options_(std::move(options)),
         events_(std::move(events)),
-        backoff_(options_.backoff),
-        protocol_(options_.hello.protocol) {}
+        backoff_(options_.backoff) {}
 
   void start() {
     boost::asio::post(strand_, [self = shared_from_this()] { self->dial(); });
@@ -147,7 +146,6 @@ class peer_dialer::attempt : public std::enable_shared_from_this<peer_dialer::at
 
   void say_hello(frame_connection& to) const {
     auto hello = options_.hello;
-    hello.protocol = protocol_;
     if (options_.cluster_id) hello.lineage = options_.cluster_id();
     if (options_.level) hello.level = options_.level();
     to.send(
@@ -164,12 +162,6 @@ class peer_dialer::attempt : public std::enable_shared_from_this<peer_dialer::at
     if (kind != codec::frame_kind::hello_reply) return connection_->close("no hello reply");
     const auto answer = codec::decode_hello_reply(body.view());
     if (!answer) return connection_->close("bad hello reply: " + answer.error().what);
-    if (answer->code != error_code::ok && answer->protocol < protocol_) {
-      // It knows no more than that, and may have nothing else against us.
-      protocol_ = answer->protocol;
-      dials_again_ = true;
-      return connection_->close("the peer uses protocol " + std::to_string(protocol_));
-    }
     if (answer->code != error_code::ok) {
       if (events_.refused) events_.refused(*answer);
       return connection_->close("rejected: " + answer->message);
@@ -197,8 +189,6 @@ class peer_dialer::attempt : public std::enable_shared_from_this<peer_dialer::at
     timer_.cancel();
     if (stopped_) return;
     if (was_up && events_.down) events_.down(number_, why);
-    if (std::exchange(dials_again_, false)) return dial();
-    protocol_ = options_.hello.protocol;  // it may have been replaced by a newer program
     retry_later(why);
   }
 
@@ -254,8 +244,6 @@ class peer_dialer::attempt : public std::enable_shared_from_this<peer_dialer::at
   std::shared_ptr<tcp_socket> socket_;
   std::shared_ptr<frame_connection> connection_;
   std::uint64_t number_ = 0;
-  std::uint32_t protocol_;                         ///< of our next hello, or the last one
-  bool dials_again_ = false;                       ///< at once, with another protocol
   std::chrono::milliseconds::rep unanswered_ = 0;  ///< pings since anything was heard
   bool suspected_ = false;
   bool up_ = false;

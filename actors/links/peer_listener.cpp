@@ -110,7 +110,7 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
       connection_->close("the peer is not reading its replies");
       return {};
     }
-    codec::append_reply(r, replies_.open(), protocol_);
+    codec::append_reply(r, replies_.open());
     if (!std::exchange(is_due_, true)) connection_->send_soon();
     if (replies_.bytes() < early_bytes) return {};
     if (is_sending_) {
@@ -175,7 +175,7 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
     if (kind != codec::frame_kind::hello) return connection_->close("no hello");
     const auto said = codec::decode_hello(body.view());
     if (!said) return connection_->close("bad hello: " + said.error().what);
-    protocol_ = std::clamp(said->protocol, codec::protocol_oldest, codec::protocol_version);
+    protocol_ = std::min(said->protocol, codec::protocol_version);
     if (const auto why = tls_objection_to(*said); !why.empty()) return turn_away(said->node, why);
     const auto mismatch = mismatch_of(*said);
     if (!mismatch.empty()) {
@@ -292,10 +292,9 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
 
   [[nodiscard]] std::string mismatch_of(const codec::hello& said) const {
     const auto& us = options_.identity;
-    if (said.protocol < codec::protocol_oldest || said.protocol > codec::protocol_version) {
+    if (said.protocol != codec::protocol_version) {
       return "protocol " + std::to_string(said.protocol) + " is not supported, only " +
-             std::to_string(codec::protocol_oldest) + " to " +
-             std::to_string(codec::protocol_version);
+             std::to_string(codec::protocol_version) + "; upgrade the older program";
     }
     const bool is_node = !said.node.is_none();
     const bool suits_client =
@@ -379,7 +378,8 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   admission admit_;
   bool has_spoken_ = false;  ///< nothing more is decoded until it is greeted
   bool greeted_ = false;
-  std::uint32_t protocol_ = codec::protocol_version;  ///< of the other side
+  /// Of the reply to the hello. An earlier protocol gets a rejection in the form that it reads.
+  std::uint32_t protocol_ = codec::protocol_version;
   raft::node_id peer_;
   codec::hello hello_;
   std::string user_;

@@ -43,15 +43,6 @@ void log_failure(const sender_state& state, const std::string& reason) {
       reason);
 }
 
-/// The last part is answered when the follower has checked what it got.
-std::chrono::milliseconds time_for(const sender_state& state, codec::snapshot_step step) {
-  const auto& o = state.options;
-  if (step != codec::snapshot_step::finish) return o.part_timeout;
-  std::uint64_t bytes = 0;
-  for (const auto& file : state.reader->manifest().files) bytes += file.bytes;
-  return o.part_timeout + std::chrono::seconds(bytes / o.checked_bytes_per_second);
-}
-
 void send_part(self_pointer self, codec::snapshot_part part) {
   auto& state = self->state;
   auto& o = state.options;
@@ -60,7 +51,7 @@ void send_part(self_pointer self, codec::snapshot_part part) {
   codec::request r;
   r.kind = codec::request_kind::snapshot;
   r.group = o.group_name;
-  const auto deadline = deadline_after(self->clock().now(), time_for(state, part.step));
+  const auto deadline = deadline_after(self->clock().now(), o.part_timeout);
   r.timeout_ms = milliseconds_left(self->clock().now(), deadline);
   r.forwarded = true;
   r.data = raft::bytes(codec::encode_part(part));

@@ -29,8 +29,6 @@ struct snapshot_sender_options {
   std::size_t parts_max = 4;
   std::uint64_t bytes_per_second = 64U << 20U;
   std::chrono::milliseconds part_timeout{10'000};
-  /// Older nodes check all files at the end, and may read them no faster than this.
-  std::uint64_t checked_bytes_per_second = 8U << 20U;
   std::shared_ptr<byte_pace> pace = std::make_shared<byte_pace>();
 };
 

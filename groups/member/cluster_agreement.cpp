@@ -44,10 +44,7 @@ void cluster_agreement::loaded(actors::loaded_member& stored) {
 }
 
 raft::core_options cluster_agreement::applied_to(raft::core_options options) const {
-  // A replica that has lost its state has lost the group's level too. But once any group has a
-  // level, every node supports it.
-  const auto known = std::max(level(), replica_.facts().nodes->agreed());
-  options.asks_what_is_committed = codec::supports(known, codec::feature::commit_queries);
+  options.asks_what_is_committed = true;
   options.first_election_needs_all = start_.first_election_needs_all;
   options.may_have_lost_all = start_.may_have_lost_all;
   options.origin = origin_;
@@ -89,7 +86,7 @@ void cluster_agreement::report() const {
 }
 
 void cluster_agreement::propose(const found_groups& groups) {
-  if (!supports(codec::feature::founding_entries)) return;
+  if (!ensure_floor()) return;
   auto& core = *replica_.core;
   // The members may have changed since the cluster keeper saw them.
   const auto state = codec::decode_founding_state(groups.entry.view());
@@ -183,12 +180,8 @@ bool cluster_agreement::propose_upgrade(clock::time_point now) {
   const auto& facts = replica_.facts();
   const auto term = core.soft().term;
   const auto wanted = level_.wanted(term, now, [&] {
-    // Once any group has a level, no node below it is admitted, so nodes that are down need not be
-    // asked. A shard exists only if placement does.
-    auto known = facts.nodes->agreed();
-    if (replica_.spec.is_shard()) known = std::max(known, level_of(codec::feature::placement));
-    if (replica_.spec.is_of_kind) known = std::max(known, level_of(codec::feature::kinds));
-    return std::max(facts.nodes->common_level(facts.level_max), known);
+    // No node below the agreed level is admitted, so nodes that are down need not be asked for it.
+    return std::max(facts.nodes->common_level(facts.level_max), facts.nodes->agreed());
   });
   if (!wanted) return true;
   const codec::agreement on{*wanted, draw_cluster_id(facts, replica_.spec.id, term)};
@@ -199,6 +192,12 @@ bool cluster_agreement::propose_upgrade(clock::time_point now) {
   }
   level_.proposed(term);
   return true;
+}
+
+bool cluster_agreement::ensure_floor() {
+  if (!replica_.leads() || level_.has_floor(replica_.core->soft().term)) return true;
+  level_.look_soon();
+  return propose_upgrade(replica_.host.system->clock().now());
 }
 
 void cluster_agreement::applied(const codec::agreement& on) {

@@ -5,7 +5,8 @@
 //   each elect a leader, so a replica loads only once the cluster keeper has published them. The
 //   log of one group, the anchor, records the foundings of the others (docs/internals/founding.md).
 // - The group's feature level says which formats all members can read (codec/feature.hpp). The
-//   leader raises it with a log entry, once every node supports more.
+//   leader raises it with a log entry, once every node supports more. A group that is new, or was
+//   stored by an old release, gets the floor (codec::oldest_live_level) before any other entry.
 // - The same entry carries a random number, from which the cluster ID is made.
 #pragma once
 
@@ -13,7 +14,7 @@
 #include <optional>
 #include <string>
 
-#include "codec/feature.hpp"
+#include "codec/group_level.hpp"
 #include "groups/member/level_agreement.hpp"
 #include "groups/member/replica_parts.hpp"
 
@@ -56,14 +57,16 @@ class cluster_agreement {
 
   // ---- the feature level ------------------------------------------------------------------------
 
+  /// That of the applied entries, which is below the floor until the level entry is among them.
   [[nodiscard]] codec::group_level level() const { return level_.level(); }
-  [[nodiscard]] bool supports(codec::feature wanted) const {
-    return codec::supports(level(), wanted);
-  }
   /// On the leader, proposes a higher level if all nodes support one. False if the core has
   /// rejected that, as it does during a slow write: call again after a tick, also if the group is
   /// idle.
   [[nodiscard]] bool propose_upgrade(clock::time_point now);
+  /// Call it before proposing anything. A leader whose log may be below the floor appends the level
+  /// entry, and does not wait until that is applied: the group may be stuck at an earlier entry.
+  /// False if the core has rejected it; then nothing else may be proposed either.
+  [[nodiscard]] bool ensure_floor();
   /// A node has connected or disconnected, or this replica has become the leader.
   void look_soon() { level_.look_soon(); }
   void applied(const codec::agreement& on);

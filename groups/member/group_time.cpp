@@ -14,26 +14,15 @@ group_time::~group_time() {
   if (has_joined_) replica_.node.time->unsubscribe(this);
 }
 
-error group_time::stamp(std::vector<raft::bytes>& commands, raft::entry_type& type) {
-  if (replica_.data->time_use() == timing::none || !replica_.leads()) return {};
-  const auto& facts = replica_.facts();
-  const auto known = std::max(agreement_.level(), facts.nodes->agreed());
-  // A new group has no level for a moment.
-  const auto reachable = known == codec::group_level{} ? facts.level_max : known;
-  if (replica_.data->time_use() == timing::timed &&
-      !supports(reachable, codec::feature::timed_groups)) {
-    return {error_code::refused,
-            "group '" + replica_.spec.name + "' has a timed processor, which needs feature level " +
-                "7. Upgrade every node, then run troupectl finish-upgrade",
-            {}};
-  }
+bool group_time::stamp(std::vector<raft::bytes>& commands, raft::entry_type& type) {
+  if (replica_.data->time_use() == timing::none || !replica_.leads()) return true;
   const auto time_ms = now_ms();
-  if (time_ms == 0) return {error_code::no_leader, {}, {}};
+  if (time_ms == 0) return false;
   const auto kind = type == raft::entry_type::session ? codec::stamped_kind::session_command
                                                       : codec::stamped_kind::command;
   for (auto& command : commands) command = codec::encode_stamped({kind, time_ms, command});
   type = raft::entry_type::timed;
-  return {};
+  return true;
 }
 
 void group_time::applied(const actors::applied& batch) {
@@ -76,7 +65,7 @@ std::uint64_t group_time::now_ms() {
 /// Followers too, so that a new leader continues from the time that all clocks had given.
 void group_time::join_clock() {
   const bool is_timed = replica_.data->time_use() == timing::timed;
-  if (has_joined_ || !is_timed || !agreement_.supports(codec::feature::timed_groups)) return;
+  if (has_joined_ || !is_timed) return;
   replica_.node.time->subscribe(this, *replica_.host.system);
   has_joined_ = true;
   replica_.node.time->keep_time();
@@ -84,7 +73,7 @@ void group_time::join_clock() {
 
 void group_time::wake_at(std::uint64_t time_ms) {
   join_clock();
-  if (!has_joined_) return;  // update() comes again when the level has risen
+  if (!has_joined_) return;
   replica_.node.time->wake_at(
       this, time_ms, [self = replica_.host.self] { actors::send_urgent(self, actors::due{}); });
 }

@@ -6,22 +6,20 @@
 #include <cstdint>
 #include <vector>
 
-#include "groups/member/cluster_agreement.hpp"
 #include "groups/member/replica_parts.hpp"
 
 namespace troupe::groups {
 
 class group_time {
  public:
-  group_time(replica_parts& replica, const cluster_agreement& agreement)
-      : replica_(replica), agreement_(agreement) {}
+  explicit group_time(replica_parts& replica) : replica_(replica) {}
   ~group_time();
   group_time(const group_time&) = delete;
   group_time& operator=(const group_time&) = delete;
 
   /// Does nothing unless this is the leader of a timed group. Otherwise it stamps the commands and
-  /// changes their `type`. Errors: no_leader (try again shortly), refused.
-  [[nodiscard]] error stamp(std::vector<raft::bytes>& commands, raft::entry_type& type);
+  /// changes their `type`. False while cluster time is unknown: try again shortly.
+  [[nodiscard]] bool stamp(std::vector<raft::bytes>& commands, raft::entry_type& type);
   void applied(const actors::applied& batch);
   /// Call it in each flush, before the core's output is taken.
   void update();
@@ -35,7 +33,6 @@ class group_time {
   void wake_at(std::uint64_t time_ms);
 
   replica_parts& replica_;
-  const cluster_agreement& agreement_;
   bool has_joined_ = false;
   std::uint64_t due_ms_ = 0;  ///< 0: nothing is due
   raft::log_index expiry_;    ///< the last that was appended; deadlines from before it are outdated

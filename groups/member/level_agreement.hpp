@@ -2,8 +2,9 @@
 // are the group's level, the level that all nodes support, and the time. Independent of links and
 // of the core.
 //
-// The level entry must not reach a node that cannot read it, so all nodes of the cluster must be
-// connected, members of this group or not: any of them may become one.
+// A level entry must not reach a node that cannot read it. Every admitted node reads the floor,
+// codec::oldest_live_level. For a higher level all nodes of the cluster must be connected, members
+// of this group or not: any of them may become one.
 #pragma once
 
 #include <chrono>
@@ -24,9 +25,14 @@ class level_agreement {
     if (level <= agreed_) return;
     agreed_ = level;
     // The same leader may have to raise the level again, when the last older node is upgraded.
-    proposed_in_ = {};
+    // A level below the floor is not its own entry, but one of an old log that is being replayed.
+    if (level >= codec::oldest_live_level) proposed_in_ = {};
   }
   [[nodiscard]] codec::group_level level() const { return agreed_; }
+  /// Whether an entry that the leader of `term` appends now is applied at the floor or above.
+  [[nodiscard]] bool has_floor(raft::term term) const {
+    return agreed_ >= codec::oldest_live_level || term == proposed_in_;
+  }
 
   /// A node connected or disconnected, or this replica became leader: check again at once.
   void look_soon() { next_look_ = time_point::min(); }

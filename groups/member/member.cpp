@@ -63,8 +63,9 @@ void member::begin(actors::loaded_member loaded, clock::time_point now) {
 
   replica_.core.emplace(agreement_.applied_to(core_options_of(facts, spec)),
                         std::move(*loaded.state));
+  core().allow_commit_notices();
+  core().allow_bundles();
   agreement_.report();
-  follow_level();
   start_gate(replica_);
   ticks_.emplace(now, facts.tick);
   status_.started(now);
@@ -79,11 +80,6 @@ void member::begin(actors::loaded_member loaded, clock::time_point now) {
     entry->set_lacks_data(false);
   }
   set_timer(now);
-}
-
-void member::follow_level() {
-  if (agreement_.supports(codec::feature::commit_notices)) core().allow_commit_notices();
-  if (agreement_.supports(codec::feature::bundles)) core().allow_bundles();
 }
 
 void member::start_actors(std::shared_ptr<persistence::group_state> data) {
@@ -258,7 +254,6 @@ void member::woken() {
 
 void member::agreed(const codec::agreement& on) {
   agreement_.applied(on);
-  follow_level();
   changes_.look_soon();
 }
 
@@ -305,11 +300,12 @@ void member::flush(clock::time_point now) {
   membership_.update(changes_.may_move(), now);
   publish_service();
   if (!membership_.is_member()) reject_collected(membership_.rejection());
-  start_.leap_if_due(core());
+  const bool may_propose = agreement_.ensure_floor();
+  if (may_propose) start_.leap_if_due(core());
   if (start_.holds_requests()) postpone_collected();
   if (const auto outage = control_.update(now)) divert_collected(*outage);
-  time_.update();
-  if (!waits) propose_collected(now);
+  if (may_propose) time_.update();
+  if (!waits) may_propose ? propose_collected(now) : postpone_proposals();
   if (!queries_.empty()) postpone(reads_.start(core(), std::exchange(queries_, {})));
 
   changes_.update(now);
@@ -422,10 +418,8 @@ void member::propose_together(std::vector<propose_request> batch, clock::time_po
   if (batch.empty()) return;
 
   auto type = in_session ? raft::entry_type::session : raft::entry_type::data;
-  if (const auto why = time_.stamp(commands, type); why.code != error_code::ok) {
-    for (auto& r : batch) {
-      is_retriable(why.code) ? decline(std::move(r), raft::refusal{}) : r.done->fail(why);
-    }
+  if (!time_.stamp(commands, type)) {
+    for (auto& r : batch) decline(std::move(r), raft::refusal{});
     return;
   }
 
@@ -518,8 +512,12 @@ void member::reject_collected(const error& why) {
   for (auto& q : std::exchange(queries_, {})) q.done->fail(why);
 }
 
-void member::postpone_collected() {
+void member::postpone_proposals() {
   for (auto& r : std::exchange(proposals_, {})) postpone(std::move(r));
+}
+
+void member::postpone_collected() {
+  postpone_proposals();
   postpone(std::exchange(queries_, {}));
 }
 

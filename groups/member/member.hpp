@@ -100,7 +100,6 @@ class member {
  private:
   [[nodiscard]] raft::core& core() { return *replica_.core; }
 
-  void follow_level();
   void start_actors(std::shared_ptr<persistence::group_state> data);
   void install(const raft::install_snapshot& snapshot);
 
@@ -115,6 +114,7 @@ class member {
   [[nodiscard]] bool waits_for_turn(clock::time_point now);
   void close_batch();
   void reject_collected(const error& why);
+  void postpone_proposals();
   void postpone_collected();
   void divert_collected(const processor_outage& outage);
   void propose_collected(clock::time_point now);
@@ -166,7 +166,7 @@ class member {
 
   // Each part may use those above it.
   cluster_agreement agreement_{replica_};
-  group_time time_{replica_, agreement_};
+  group_time time_{replica_};
   membership_watch membership_{replica_};
   replica_status status_{replica_, agreement_, membership_, reads_, lag_};
   membership_changes changes_{replica_, agreement_, membership_, status_};

@@ -9,6 +9,7 @@
 #include "actors/logging.hpp"
 #include "actors/system_clock.hpp"
 #include "codec/configuration_context.hpp"
+#include "codec/feature.hpp"
 #include "groups/member/staged_change.hpp"
 #include "groups/peers/next_book.hpp"
 #include "groups/replicas/problems.hpp"
@@ -34,7 +35,7 @@ std::string describe_change(const raft::configuration_change& change) {
 
 }  // namespace
 
-membership_changes::membership_changes(replica_parts& replica, const cluster_agreement& agreement,
+membership_changes::membership_changes(replica_parts& replica, cluster_agreement& agreement,
                                        const membership_watch& membership, replica_status& status)
     : replica_(replica),
       agreement_(agreement),
@@ -139,6 +140,12 @@ change_gate::preparation membership_changes::preparation(codec::membership_reque
   };
 }
 
+raft::expected<raft::proposed, raft::refusal> membership_changes::propose(
+    const raft::configuration_change& change) {
+  if (agreement_.ensure_floor()) return replica_.core->propose_configuration(change);
+  return raft::unexpected(raft::refusal{raft::refusal_code::change_pending, {}, {}, {}});
+}
+
 void membership_changes::change(change_request&& r) {
   if (!waiting_) waiting_since_ = clock::now();
   carry_out(std::move(r));
@@ -171,7 +178,7 @@ void membership_changes::carry_out(change_request&& r) {
   }
   if (!gate_.admit(core, wanted, r, preparation(r.wanted))) return;
 
-  const auto at = core.propose_configuration(wanted);
+  const auto at = propose(wanted);
   if (!at) return decline(std::move(r), at.error());
   actors::log_as(replica_.spec.routine(), "group {}: changing its members at index {}", group,
                  to_string(at->first));
@@ -235,11 +242,10 @@ void membership_changes::promote_learner(clock::time_point now) {
   if (!gate_.may_promote(core, ready, preparation())) return;
   auto others = to_vote_;
   std::erase(others, ready);
-  const auto at = core.propose_configuration(
-      {.transition = raft::joint_transition::automatic,
-       .changes = {{raft::change_kind::add_voter, ready}},
-       .context = context_of(facts.nodes->book_of(core.peers().members()), others,
-                             former_voters(core.peers()))});
+  const auto at = propose({.transition = raft::joint_transition::automatic,
+                           .changes = {{raft::change_kind::add_voter, ready}},
+                           .context = context_of(facts.nodes->book_of(core.peers().members()),
+                                                 others, former_voters(core.peers()))});
   if (!at) return;
   actors::log_as(replica_.spec.routine(),
                  "group {}: node {} has caught up; promoting it to voter at index {}",
@@ -256,9 +262,7 @@ void membership_changes::follow_plan(clock::time_point now) {
   auto& core = *replica_.core;
   const auto& facts = replica_.facts();
   const auto& group = replica_.spec.name;
-  // Older programs cannot read a generation. look_soon() follows once the level is raised.
-  const bool may_act = replica_.leads() && agreement_.supports(codec::feature::placement);
-  if (!may_act || !plan_->is_in_force()) return pause_plan_until(clock::time_point::max());
+  if (!replica_.leads() || !plan_->is_in_force()) return pause_plan_until(clock::time_point::max());
   // A faulty leader waits: the replicas that it would drop may be the only ones with usable data.
   if (is_out_of_service(replica_.monitor->state())) {
     return pause_plan_until(now + facts.election_timeout());
@@ -277,7 +281,7 @@ void membership_changes::follow_plan(clock::time_point now) {
   if (!target) return;
   step.change->context = context_of(facts.nodes->book_of(target->members()), {},
                                     former_voters(*target), step.generation);
-  const auto at = core.propose_configuration(*step.change);
+  const auto at = propose(*step.change);
   if (const auto text = describe_change(*step.change); at && !text.empty()) {
     actors::log_as(replica_.spec.routine(), "group {}: {} at index {}", group, text,
                    to_string(at->first));
@@ -304,9 +308,7 @@ raft::bytes membership_changes::context_of(codec::address_book book,
   mark_to_vote(book, to_vote);
   // Storage IDs tell the members whose votes to count. Without them, a member that has never
   // connected to a node could not tell it from a successor with the same ID and an empty disk.
-  if (agreement_.supports(codec::feature::storage_ids)) {
-    tell_births(book, *facts.nodes, facts.self, facts.birth);
-  }
+  tell_births(book, *facts.nodes, facts.self, facts.birth);
   // A snapshot keeps only the newest context, so no entry may carry an older generation.
   generation = std::max(generation, generation_);
   return raft::bytes(

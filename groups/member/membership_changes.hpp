@@ -22,7 +22,7 @@ namespace troupe::groups {
 
 class membership_changes {
  public:
-  membership_changes(replica_parts& replica, const cluster_agreement& agreement,
+  membership_changes(replica_parts& replica, cluster_agreement& agreement,
                      const membership_watch& membership, replica_status& status);
 
   // ---- requests: a replica that does not lead forwards them -------------------------------------
@@ -71,6 +71,7 @@ class membership_changes {
   bool yield_to_plan(change_request& r);
   void carry_out(change_request&& r);
   [[nodiscard]] change_gate::preparation preparation(codec::membership_request asked = {}) const;
+  raft::expected<raft::proposed, raft::refusal> propose(const raft::configuration_change& change);
   void promote_learner(clock::time_point now);
   void follow_plan(clock::time_point now);
   void pause_plan_until(clock::time_point time);
@@ -86,7 +87,7 @@ class membership_changes {
   void read_generation(const raft::bytes& context);
 
   replica_parts& replica_;
-  const cluster_agreement& agreement_;
+  cluster_agreement& agreement_;
   const membership_watch& membership_;
   replica_status& status_;
 

@@ -17,16 +17,6 @@ namespace troupe::groups {
 using codec::control_kind;
 using codec::replica_state;
 
-namespace {
-
-std::string needs_upgrade(const std::string& group, codec::feature wanted) {
-  return "group '" + group + "': this needs level " +
-         std::to_string(static_cast<std::uint32_t>(level_of(wanted))) +
-         ". Upgrade every node, then run troupectl finish-upgrade";
-}
-
-}  // namespace
-
 std::optional<processor_outage> processor_control::update(clock::time_point now) {
   const auto state = replica_.monitor->state();
   const bool is_faulty = state != replica_state::healthy && state != replica_state::loading;
@@ -34,9 +24,7 @@ std::optional<processor_outage> processor_control::update(clock::time_point now)
   const auto facts = replica_.monitor->facts();
   leave_spared_handler(facts);
   if (replica_.leads()) {
-    if (agreement_.supports(codec::feature::control_entries)) {
-      activate_version(facts.advice.version_to_activate);
-    }
+    activate_version(facts.advice.version_to_activate);
     if (is_faulty) transfer_to_healthy(facts.advice.successor, now);
   }
   if (!is_out_of_service(state)) return std::nullopt;
@@ -90,6 +78,7 @@ void processor_control::follow_kind() {
 }
 
 raft::expected<raft::proposed, raft::refusal> processor_control::propose(const codec::control& c) {
+  if (!agreement_.ensure_floor()) return raft::unexpected(raft::refusal{});
   const std::vector<raft::bytes> entry{raft::bytes(codec::encode_control(c))};
   return replica_.core->propose(entry, std::nullopt, raft::entry_type::control);
 }
@@ -118,22 +107,12 @@ codec::halt_reply processor_control::halt(const codec::control& at) {
 
 void processor_control::set_aside(control_request&& r) {
   const auto entry = replica_.node.groups->find(replica_.spec.id);
-  // A shard that was stuck during an upgrade has not applied the new level.
-  const auto level = std::max(agreement_.level(), replica_.facts().nodes->agreed());
   const bool has_actors = replica_.spec.gate && replica_.spec.gate->sees_skipped_commands();
   if (r.wanted.kind == control_kind::skip) {
     const actors::entry_id skipped{raft::log_index{r.wanted.number}, r.wanted.term};
-    // Below that level, the replicas cannot be asked to halt.
-    if (!entry || !supports(level, codec::feature::set_aside) ||
-        replica_.monitor->facts().to_skip.contains(skipped)) {
-      return commit(std::move(r));
-    }
+    if (!entry || replica_.monitor->facts().to_skip.contains(skipped)) return commit(std::move(r));
   } else if (!entry || !has_actors) {
     return r.done->fail(error_code::refused, "group '" + replica_.spec.name + "' has no actors");
-  }
-  if (!supports(level, codec::feature::set_aside)) {
-    return r.done->fail(error_code::refused,
-                        needs_upgrade(replica_.spec.name, codec::feature::set_aside));
   }
   // A decision lets replicas continue, so the replies of an overlapping round would be outdated.
   if (!halt_round_.expired()) {
@@ -178,13 +157,7 @@ bool processor_control::carry_out(control_request&& r) {
     ask_part(*replica_.node.links, target, control_question,
              raft::bytes(codec::encode_group_control({replica_.spec.id, r.wanted})),
              r.deadline - control_timeout, control_timeout,
-             [done = std::move(r.done), target](result answer) {
-               if (answer || answer.error().code != error_code::unknown_group) {
-                 return done->answer(std::move(answer));
-               }
-               done->fail(error_code::refused,
-                          "node " + to_string(target) + " runs an older release; upgrade it first");
-             });
+             [done = std::move(r.done)](result reply) { done->answer(std::move(reply)); });
   }
   return false;
 }
@@ -194,12 +167,6 @@ void processor_control::commit(control_request&& r) {
   const auto reject = [&](const std::string& why) {
     r.done->fail(error_code::refused, "group '" + replica_.spec.name + "': " + why);
   };
-  auto needed = codec::feature::control_entries;
-  if (wanted.kind == control_kind::compare) needed = codec::feature::comparison_entries;
-  if (wanted.kind == control_kind::reset_time) needed = codec::feature::timed_groups;
-  if (!agreement_.supports(needed)) {
-    return r.done->fail(error_code::refused, needs_upgrade(replica_.spec.name, needed));
-  }
   if (wanted.kind == control_kind::activate) return reject("versions are activated automatically");
   if (wanted.kind == control_kind::reset_time &&
       replica_.data->time_use() != actors::monitored_state::timing::timed) {

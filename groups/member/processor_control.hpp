@@ -24,8 +24,7 @@ struct processor_outage {
 
 class processor_control {
  public:
-  processor_control(replica_parts& replica, const cluster_agreement& agreement,
-                    replica_status& status)
+  processor_control(replica_parts& replica, cluster_agreement& agreement, replica_status& status)
       : replica_(replica), agreement_(agreement), status_(status) {}
 
   /// Call it in every flush. It does nothing for a healthy processor without a new version.
@@ -47,7 +46,7 @@ class processor_control {
   bool keep_replica(actors::promise& done);
 
   replica_parts& replica_;
-  const cluster_agreement& agreement_;
+  cluster_agreement& agreement_;
   replica_status& status_;
 
   std::pair<raft::term, std::uint32_t> activating_;  ///< the version last proposed, and its term

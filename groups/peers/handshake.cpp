@@ -48,6 +48,17 @@ std::optional<rejection> check_handshake(raft::node_id self, const introduction&
                                 "directory or, if that is lost, run troupectl member replace " +
                                 id);
   }
+  // Not in the words of the next message, or a node that `level-max` holds back would adopt the
+  // level, and could no longer be rolled back.
+  if (peer.level < codec::oldest_live_level) {
+    const auto needed = std::to_string(static_cast<std::uint32_t>(codec::oldest_live_level));
+    return because(rejection_reason::old_level,
+                   "node " + id + " runs an older version: it supports only feature level " +
+                       std::to_string(static_cast<std::uint32_t>(peer.level)) + ", but node " +
+                       to_string(self) + " needs " + needed + "; install the version of node " +
+                       to_string(self) + " on it. To upgrade a cluster that is below level " +
+                       needed + ", stop all its nodes first");
+  }
   // Last, because the peer may adopt the level that this message names.
   if (peer.level < cluster.level) {
     return because(rejection_reason::old_level,

@@ -20,7 +20,7 @@ namespace troupe::groups {
 struct introduction {
   raft::node_id node;
   std::uint64_t storage = 0;
-  codec::group_level level = codec::group_level::level_0;
+  codec::group_level level = codec::oldest_live_level;
   codec::lineage lineage{};
   std::string address{};  ///< empty in a response
   std::uint64_t incarnation = 0;
@@ -28,7 +28,7 @@ struct introduction {
 
 /// What this node's groups have agreed on.
 struct cluster_identity {
-  codec::group_level level = codec::group_level::level_0;  ///< the highest of any group
+  codec::group_level level = codec::oldest_live_level;  ///< or the highest of any group
   std::map<raft::group_id, std::uint64_t> lineages;
 
   /// The cluster ID: the lineage of the group with the smallest id.

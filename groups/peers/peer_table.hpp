@@ -97,7 +97,8 @@ class peer_table : public replica_table {
 
   /// True if that changes the cluster ID.
   bool agreed(codec::group_level level, const codec::lineage& lineage = {});
-  /// The highest level of any group here.
+  /// The highest level of any group here, and at least codec::oldest_live_level. Every admitted
+  /// node supports it, but a group may have yet to apply it.
   [[nodiscard]] codec::group_level agreed() const;
   [[nodiscard]] codec::lineage cluster_id() const;
   /// The group was removed, and its name may be founded again; or a shard has left this node.
@@ -117,7 +118,7 @@ class peer_table : public replica_table {
   [[nodiscard]] bool is_connected(raft::node_id peer) const;
   /// Of all peers. One that sends frames responds, whatever becomes of this node's link to it.
   [[nodiscard]] std::map<raft::node_id, reach> reaches(clock::time_point now) const;
-  /// The highest level that all nodes support; the first one while any is not connected.
+  /// The highest level that all nodes support; the floor while any is not connected.
   [[nodiscard]] codec::group_level common_level(codec::group_level own) const;
   /// The highest level that all connected nodes support.
   [[nodiscard]] codec::group_level connected_level(codec::group_level own) const;

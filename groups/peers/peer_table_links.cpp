@@ -107,7 +107,7 @@ std::uint32_t peer_table::rejected_by(raft::node_id peer, const codec::hello_rep
           "node " + to_string(peer) + " rejects" + std::string(codec::rejected_by_peer_mark) +
               response.message});
   }
-  // A cluster at level 0 has no cluster ID.
+  // A cluster has no ID until it has applied its first level entry.
   const bool has_data = reason != rejection_reason::other || !response.lineage.is_none();
   reached(peer, has_data ? reach::rejects_with_data : reach::rejection);
   return in_a_row;
@@ -142,8 +142,8 @@ codec::group_level peer_table::common_level(codec::group_level own) const {
   for (const auto& [id, node] : nodes_) {
     if (id == self_ || node.removed) continue;
     const auto found = links_.find(id);
-    if (found == links_.end()) return codec::group_level::level_0;
-    lowest = std::min(lowest, found->second.level.value_or(codec::group_level::level_0));
+    if (found == links_.end()) return codec::oldest_live_level;
+    lowest = std::min(lowest, found->second.level.value_or(codec::oldest_live_level));
   }
   return lowest;
 }

@@ -172,7 +172,6 @@ actors::peer_advice advise(const replica_set& all, std::uint32_t pinned) {
       advice.skipped.insert(report->last_skipped);
     }
   }
-  able.insert(able.end(), all.unreported.begin(), all.unreported.end());
   advice.is_majority_healthy = is_majority(able, all.members);
   const auto voter = std::ranges::find_if(able, [&](auto n) { return all.members.is_voter(n); });
   if (voter != able.end()) advice.successor = *voter;

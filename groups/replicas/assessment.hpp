@@ -22,8 +22,6 @@ struct replica_set {
   raft::configuration members;
   /// This node's replica first, then those of the members that respond.
   std::vector<reported_replica> replicas;
-  /// Members that respond, but run a release without reports. They count as healthy.
-  std::vector<raft::node_id> unreported{};
   /// Of a shard: the version that the directory has made active for its app, or 0 if some member
   /// has not registered it. It replaces the reports of members that are down.
   std::optional<std::uint32_t> app_version{};

@@ -90,11 +90,6 @@ clock::time_point compared_replica::advance(clock::time_point now) {
   return own.records ? now : own.poll_at;
 }
 
-void compared_replica::conclude(const collected_hashes& found) {
-  record_verdict(*entry_, found, same_at_);
-  if (found.are_voters_equal()) same_at_ = found.own.content.index;
-}
-
 bool compared_replica::refresh() {
   const auto facts = entry_->monitor()->facts();
   if (std::exchange(start_, facts.start) != facts.start || facts.is_loading) {
@@ -123,7 +118,7 @@ void compared_replica::propose(clock::time_point now) {
   });
 }
 
-/// The hash is that of persistence::content::data_hash.
+/// Only the processor's keys count: sessions store responses, and those may differ without harm.
 void compared_replica::read_slice() {
   constexpr std::size_t record_cost_bytes = 256;
   constexpr auto space = static_cast<char>(persistence::state_space::data);
@@ -181,7 +176,8 @@ void compared_replica::evaluate(const hash_replies& replies, clock::time_point n
     found.others.push_back({node, {{own.point.index, r.term, r.hash}, r.copied_at}});
   }
   if (!members.contains(io_.self)) return fail(error_code::no_leader, "this node is not a member");
-  conclude(found);
+  record_verdict(*entry_, found, same_at_);
+  if (found.are_voters_equal()) same_at_ = found.own.content.index;
   finish(found);
 }
 

@@ -1,5 +1,5 @@
-// compared_replica: one replica's part in comparing whole states, from feature level 5. Time is an
-// input, and a host does the I/O. Independent of threads and of other groups.
+// compared_replica: one replica's part in comparing whole states. Time is an input, and a host does
+// the I/O. Independent of threads and of other groups.
 //
 // In a round, the replica pins its state at one index, hashes it in slices, and polls the other
 // members for their hashes at that index. A round first tries the last applied entry, so an idle
@@ -66,8 +66,6 @@ class compared_replica {
   codec::hash_reply respond(raft::log_index index, raft::log_index applied, clock::time_point now);
   /// Reads at most one slice. Call it after every input, and at the time that it returns.
   clock::time_point advance(clock::time_point now);
-  /// Acts on the hashes of a comparison, at any level.
-  void conclude(const collected_hashes& found);
 
   [[nodiscard]] const group_entry_ptr& entry() const { return entry_; }
   /// Whether it is reading for check().

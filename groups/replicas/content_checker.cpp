@@ -6,10 +6,8 @@
 
 #include "actors/gather.hpp"
 #include "actors/loop_actor.hpp"
-#include "codec/feature.hpp"
 #include "groups/replicas/control.hpp"
 #include "groups/tables/neighbours.hpp"
-#include "persistence/big_endian.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -21,7 +19,6 @@ constexpr int pause_per_reading = 200;
 /// A slice that takes longer was interrupted, for example because the process was paused.
 constexpr std::chrono::milliseconds slice_time_max{50};
 constexpr std::chrono::seconds hash_timeout{5};
-constexpr std::chrono::seconds content_timeout{30};
 constexpr long pinned_states_max = 32;
 constexpr std::size_t checker_requests_max = 4096;
 
@@ -29,11 +26,8 @@ constexpr std::size_t checker_requests_max = 4096;
 
 class content_checker::worker {
  public:
-  worker(caf::actor_system& system, const node_parts& node, snapshotter_ptr snapshotter)
-      : node_(node),
-        snapshotter_(std::move(snapshotter)),
-        clock_(system.clock()),
-        check_at_(clock_.now() + same_group_pause) {
+  worker(caf::actor_system& system, const node_parts& node)
+      : node_(node), clock_(system.clock()), check_at_(clock_.now() + same_group_pause) {
     loop_.start(system, [this](clock::time_point now) { return step(now); });
   }
 
@@ -42,11 +36,6 @@ class content_checker::worker {
     if (!entry) {
       return done(raft::unexpected(error{
           error_code::unknown_group, "this node has no replica of group '" + group + "'", {}}));
-    }
-    // An older leader could not even decode the request.
-    if (!codec::supports(entry->level(), codec::feature::comparison_entries)) {
-      return done(raft::unexpected(
-          error{error_code::refused, "group '" + group + "' is below feature level 5", {}}));
     }
     const auto once =
         actors::gather<comparison_result>(std::move(done), raft::unexpected(dropped()))
@@ -142,27 +131,20 @@ class content_checker::worker {
                 .first->second;
   }
 
-  template <class Value, class Add>
-  void ask_members(const group_entry& entry, std::string_view part, const raft::bytes& data,
-                   std::chrono::milliseconds timeout, const actors::gather<Value>& all,
-                   Add add) const {
-    for (const auto node : entry.monitor()->facts().members.members()) {
-      if (node == node_.facts->self) continue;
-      ask_part(*node_.links, node, part, data, clock_.now(), timeout,
-               all.callback([node, add](Value& value, const result& r) { add(value, node, r); }));
-    }
-  }
-
   void poll(const group_entry& entry, raft::log_index index,
             std::function<void(hash_replies)> done) const {
-    ask_members(entry, hash_question, raft::bytes(codec::encode_hash_request({entry.id(), index})),
-                hash_timeout, actors::gather<hash_replies>(std::move(done)),
-                [](hash_replies& replies, raft::node_id node, const result& r) {
-                  if (!r) return;
-                  if (const auto held = codec::decode_hash_reply(r->data.view())) {
-                    replies[node] = *held;
-                  }
-                });
+    const raft::bytes asked(codec::encode_hash_request({entry.id(), index}));
+    const actors::gather<hash_replies> all(std::move(done));
+    for (const auto node : entry.monitor()->facts().members.members()) {
+      if (node == node_.facts->self) continue;
+      ask_part(*node_.links, node, hash_question, asked, clock_.now(), hash_timeout,
+               all.callback([node](hash_replies& replies, const result& r) {
+                 if (!r) return;
+                 if (const auto held = codec::decode_hash_reply(r->data.view())) {
+                   replies[node] = *held;
+                 }
+               }));
+    }
   }
 
   clock::time_point step(clock::time_point now) {
@@ -213,11 +195,7 @@ class content_checker::worker {
   }
 
   void begin_pass() {
-    for (const auto& entry : node_.groups->all()) {
-      if (codec::supports(entry->level(), codec::feature::content_checks)) {
-        left_.push_back(entry->id());
-      }
-    }
+    for (const auto& entry : node_.groups->all()) left_.push_back(entry->id());
     pause_ =
         std::max(next_group_pause, same_group_pause / std::max<std::int64_t>(std::ssize(left_), 1));
     const auto has_left = [this](const auto& each) { return !node_.groups->find(each.first); };
@@ -232,7 +210,6 @@ class content_checker::worker {
     for (const auto& entry : node_.groups->all()) {
       const auto differs = entry->differs();
       if (!differs || !differs->has_no_majority) continue;
-      if (!codec::supports(entry->level(), codec::feature::comparison_entries)) continue;
       if (auto* const r = woken(entry, now)) r->recheck(now);
     }
   }
@@ -240,44 +217,14 @@ class content_checker::worker {
   void check_next(clock::time_point now) {
     if (left_.empty()) begin_pass();
     check_at_ = now + pause_;
-    if (left_.empty() || !snapshotter_job_.expired()) return;
+    if (left_.empty()) return;
     const auto entry = node_.groups->find(left_.back());
     left_.pop_back();
     if (!entry || !entry->monitor()->facts().members.contains(node_.facts->self)) return;
-    if (!codec::supports(entry->level(), codec::feature::comparison_entries)) {
-      return check_without_entry(entry, now);
-    }
     if (auto* const r = woken(entry, now)) r->check(now);
   }
 
-  void check_without_entry(const group_entry_ptr& entry, clock::time_point now) {
-    using content = raft::expected<persistence::content, persistence::status>;
-    const auto snapshotter = snapshotter_->get();
-    if (!snapshotter) return;
-    const auto job = std::make_shared<int>();
-    snapshotter_job_ = job;
-    auto ask = on_loop<content>(entry, [this, entry, now, job](const content& own) {
-      add_reading_time(clock_.now() - now);
-      if (!own) return;
-      const actors::gather<collected_hashes> all(
-          on_loop<collected_hashes>(entry,
-                                    [this, entry](const collected_hashes& found) {
-                                      if (auto* const r = replica_for(entry)) r->conclude(found);
-                                    }),
-          {node_.facts->self,
-           {{own->point.index, own->point.term, own->compared_hash()}, entry->copied_at()},
-           entry->monitor()->facts().members});
-      ask_members(*entry, content_question, raft::bytes(entry->name()), content_timeout, all,
-                  [](collected_hashes& found, raft::node_id node, const result& r) {
-                    if (is_lack_of_data(r)) found.awaiting_data = node;
-                    if (const auto held = replica_of(r)) found.others.push_back({node, *held});
-                  });
-    });
-    actors::send(*snapshotter, actors::content_job{entry->id(), std::move(ask)});
-  }
-
   const node_parts& node_;
-  const snapshotter_ptr snapshotter_;
   caf::actor_clock& clock_;
   const std::shared_ptr<int> pin_count_ = std::make_shared<int>();  ///< shared by each pinned state
 
@@ -290,15 +237,13 @@ class content_checker::worker {
   clock::time_point recheck_at_ = check_at_;
   clock::time_point paid_until_{};  ///< the end of the pause for what the checks have read
   clock::time_point rests_until_{};
-  std::weak_ptr<int> snapshotter_job_;  ///< expires when it is handled or dropped
 
   actors::loop_actor loop_{"content_checker", actors::loop_actor::runs::detached};
   actors::inbox<mail> inbox_{loop_};
 };
 
-content_checker::content_checker(caf::actor_system& system, const node_parts& node,
-                                 snapshotter_ptr snapshotter)
-    : worker_(std::make_unique<worker>(system, node, std::move(snapshotter))) {}
+content_checker::content_checker(caf::actor_system& system, const node_parts& node)
+    : worker_(std::make_unique<worker>(system, node)) {}
 
 content_checker::~content_checker() {
   stop();
@@ -318,30 +263,6 @@ void content_checker::respond(const raft::bytes& request, completion done) {
 
 void content_checker::stop() {
   worker_->stop();
-}
-
-response to_response(const replica& held) {
-  std::string data;
-  persistence::append_big_endian(data, held.content.hash);
-  persistence::append_big_endian(data, held.copied_at.value());
-  return {raft::bytes(std::move(data)), held.content.index, held.content.term};
-}
-
-std::optional<replica> replica_of(const result& answer) {
-  constexpr auto number = sizeof(std::uint64_t);
-  if (!answer || answer->data.size() != 2 * number) return std::nullopt;
-  const auto data = answer->data.view();
-  const auto hash = persistence::read_big_endian<std::uint64_t>(data.substr(0, number));
-  const auto copied_at = persistence::read_big_endian<std::uint64_t>(data.substr(number));
-  return replica{{answer->index, answer->term, hash}, raft::log_index{copied_at}};
-}
-
-response lacks_data() {
-  return {};
-}
-
-bool is_lack_of_data(const result& answer) {
-  return answer && answer->data.empty();
 }
 
 }  // namespace troupe::groups

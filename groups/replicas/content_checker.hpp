@@ -2,9 +2,6 @@
 // members, one group after another and on request. It runs each group's compared_replica on a
 // detached loop, and paces them. Independent of what the data means. Thread-safe.
 //
-// Groups at level 0 are skipped. From level 1 to 4 each member hashes the state that it has when it
-// is asked, so a busy group is compared only when the applied indexes happen to match.
-//
 //   blocks   its own thread, for one slice of a state at a time
 //   bound    32 pinned states, beyond which a replica skips a comparison; 4,096 queued requests;
 //            between two groups a pause of 200 times the reading time, at least 200 ms;
@@ -14,7 +11,6 @@
 #include <memory>
 #include <string>
 
-#include "actors/published.hpp"
 #include "groups/replicas/compared_replica.hpp"
 #include "groups/tables/node_parts.hpp"
 
@@ -25,10 +21,8 @@ inline constexpr std::string_view hash_question = "#hash";
 
 class content_checker {
  public:
-  using snapshotter_ptr = std::shared_ptr<actors::published<actors::snapshotter_actor>>;
-
   /// `system` and `node` must live until stop() has returned and all replicas have exited.
-  content_checker(caf::actor_system& system, const node_parts& node, snapshotter_ptr snapshotter);
+  content_checker(caf::actor_system& system, const node_parts& node);
   ~content_checker();
   content_checker(const content_checker&) = delete;
   content_checker& operator=(const content_checker&) = delete;
@@ -36,7 +30,7 @@ class content_checker {
   /// Are all replicas equal now? Compares them at a new log entry, which takes as long as the
   /// slowest one reads. A member that is down or far behind is missing from the result. Compare
   /// only a few groups at a time. `done` is called once, on any thread. Errors: unknown_group (this
-  /// node has no replica), refused (below level 5), and transient ones. Repeating is harmless.
+  /// node has no replica) and transient ones. Repeating is harmless.
   void compare(const std::string& group, comparison_done done);
   /// Pins the state of a replica that is at a `compare` entry.
   void reached(raft::group_id group);
@@ -49,20 +43,5 @@ class content_checker {
   class worker;
   std::unique_ptr<worker> worker_;
 };
-
-// ---- below level 5 ------------------------------------------------------------------------------
-
-/// Used in place of a request's group name, and never a valid one: older programs respond with
-/// unknown_group. The request's data is the name of the group to check.
-inline constexpr std::string_view content_question = "#content";
-
-/// The hash and copied_at are the response's data; index and term use its own fields.
-response to_response(const replica& held);
-/// Empty if the response is not of that form.
-std::optional<replica> replica_of(const result& answer);
-/// The response of a replica that waits for a snapshot: its state is lost, or an entry that others
-/// have applied needs more memory than it has.
-response lacks_data();
-bool is_lack_of_data(const result& answer);
 
 }  // namespace troupe::groups

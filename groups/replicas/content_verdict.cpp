@@ -4,7 +4,6 @@
 #include <map>
 
 #include "actors/logging.hpp"
-#include "codec/feature.hpp"
 #include "raft/quorum.hpp"
 
 namespace troupe::groups {
@@ -33,17 +32,13 @@ void record_difference(group_entry& entry, const collected_hashes& found, raft::
     if (all == verdict_on_data::right) entry.set_differs(std::nullopt);
     return;
   }
-  // Below level 2 no replica watch rebuilds a replica, and the hashes also cover the responses in
-  // sessions, which may differ.
-  const bool can_rebuild = codec::supports(entry.level(), codec::feature::replica_rebuilds);
-  if (all == verdict_on_data::right && !can_rebuild) entry.set_to_heal(nodes.front());
   const auto known = entry.differs();
   if (known && (known->is_ours || known->has_no_majority) && all == verdict_on_data::open) return;
   const bool is_ours = all == verdict_on_data::wrong;
   // Any of the replicas may be the wrong one, also if a missing member could decide it. A learner
   // that differs stops only itself.
   const bool is_disputed = !differing(own, compared_voters(found)).empty();
-  const bool has_no_majority = can_rebuild && is_disputed && all == verdict_on_data::open;
+  const bool has_no_majority = is_disputed && all == verdict_on_data::open;
   const difference now{own.content.index, is_ours, has_no_majority};
   if (known == now) return;
   entry.set_differs(now);

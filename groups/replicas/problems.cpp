@@ -96,7 +96,7 @@ group_problem version_problem(const actors::replica_facts& facts) {
   const auto* fix = facts.version.active > facts.supported.highest
                         ? ". Deploy a program that supports it"
                         : ". It continues once all nodes support a later version and the group, "
-                          "at level 2 and not pinned, has activated it";
+                          "unless it is pinned, has activated it";
   return {problem_kind::unsupported_version,
           "version " + active + " is active, but the processor supports versions " +
               std::to_string(facts.supported.lowest) + " to " +

@@ -49,11 +49,9 @@ void request_reports(const std::shared_ptr<actors::peer_links>& links,
   const auto cursor = reports->begin_request(peer);
   if (!cursor) return;
   auto receive = [weak = std::weak_ptr(links), reports, self, peer](const result& answer) {
-    if (!answer) {
-      return reports->request_failed(peer, answer.error().code == error_code::unknown_group);
-    }
+    if (!answer) return reports->request_failed(peer);
     auto batch = codec::decode_report_batch(answer->data.view());
-    if (!batch) return reports->request_failed(peer, false);
+    if (!batch) return reports->request_failed(peer);
     // The rest is needed now: by the next interval the first groups have changed again.
     const bool has_more = batch->reports.size() == codec::reports_per_batch_max;
     reports->received(peer, *std::move(batch));

@@ -70,7 +70,7 @@ void report_table::received(raft::node_id peer, codec::report_batch batch) {
   auto& entry = peers_[peer];
   entry.is_asked = false;
   if (std::exchange(entry.cursor, batch.next).run != batch.next.run) entry.reports.clear();
-  if (std::exchange(entry.last, contact::reports) != contact::reports) {
+  if (!std::exchange(entry.has_responded, true)) {
     for (const auto& [group, report] : entry.reports) changed_.insert(group);
   }
   for (auto& report : batch.reports) {
@@ -80,21 +80,20 @@ void report_table::received(raft::node_id peer, codec::report_batch batch) {
   }
 }
 
-void report_table::request_failed(raft::node_id peer, bool has_no_reports) {
+void report_table::request_failed(raft::node_id peer) {
   const std::scoped_lock lock(guard_);
   auto& entry = peers_[peer];
   entry.is_asked = false;
-  entry.last = has_no_reports ? contact::no_reports : contact::none;
+  entry.has_responded = false;
 }
 
 report_table::peer_reports report_table::of_peers(raft::group_id group) const {
   const std::scoped_lock lock(guard_);
   peer_reports found;
   for (const auto& [node, entry] : peers_) {
-    if (entry.last == contact::no_reports) found.unreported.push_back(node);
-    if (entry.last != contact::reports) continue;
+    if (!entry.has_responded) continue;
     if (const auto at = entry.reports.find(group); at != entry.reports.end()) {
-      found.reported.emplace_back(node, at->second);
+      found.emplace_back(node, at->second);
     }
   }
   return found;

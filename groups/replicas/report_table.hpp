@@ -38,24 +38,19 @@ class report_table {
   /// What to ask the peer for; none while the last request has no response.
   std::optional<codec::report_cursor> begin_request(raft::node_id peer);
   void received(raft::node_id peer, codec::report_batch batch);
-  /// `has_no_reports`: the peer responded, but runs an older release.
-  void request_failed(raft::node_id peer, bool has_no_reports);
+  void request_failed(raft::node_id peer);
 
-  struct peer_reports {
-    std::vector<std::pair<raft::node_id, codec::replica_report>> reported;
-    std::vector<raft::node_id> unreported;  ///< they run an older release
-  };
+  using peer_reports = std::vector<std::pair<raft::node_id, codec::replica_report>>;
   /// Of the peers that responded to the last request.
   [[nodiscard]] peer_reports of_peers(raft::group_id group) const;
   /// The groups for which of_peers() changed since the last call.
   std::set<raft::group_id> take_changed();
 
  private:
-  enum class contact : std::uint8_t { none, reports, no_reports };
   struct peer_entry {
     codec::report_cursor cursor;
     bool is_asked = false;
-    contact last = contact::none;
+    bool has_responded = false;  ///< to the last request
     std::map<raft::group_id, codec::replica_report> reports;
   };
   struct own_entry {

@@ -63,9 +63,9 @@ watched_replica::outcome watched_replica::look(report_table& reports,
     return {.looks_again = is_busy};
   }
 
-  auto peers = reports.of_peers(entry_->id());
-  replica_set all{facts.members, {{self_, &own}}, std::move(peers.unreported)};
-  for (const auto& [node, report] : peers.reported) {
+  const auto peers = reports.of_peers(entry_->id());
+  replica_set all{facts.members, {{self_, &own}}};
+  for (const auto& [node, report] : peers) {
     if (facts.members.contains(node)) all.replicas.push_back({node, &report});
   }
   if (placement != nullptr && entry_->is_shard()) {

@@ -135,9 +135,6 @@ void ask(router_self self, client_request& r) {
                        request.kind == codec::request_kind::propose_session;
   auto done = [me = client_router_actor(self), asked = std::move(r), node,
                under_way = known.under_way](result answered) mutable {
-    if (!answered && asked.request.after) {
-      answered = raft::unexpected(codec::explain_unknown_wait(answered.error()));
-    }
     if (answered || !is_retriable(answered.error().code) || is_full(answered.error().code)) {
       return asked.done->answer(std::move(answered));
     }

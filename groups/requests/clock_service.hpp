@@ -19,7 +19,6 @@ inline constexpr const char* clock_part = "#clock";
 inline void serve_clock(neighbours& nodes, std::function<std::uint64_t()> cluster_ms = {}) {
   nodes.serve(clock_part, [known = std::move(cluster_ms)](const auto&, const completion& done) {
     auto text = std::to_string(system_now_ms());
-    // Earlier releases read only the first number.
     if (const auto ms = known ? known() : 0; ms != 0) text += ' ' + std::to_string(ms);
     done(response{raft::bytes(std::move(text)), {}, {}});
   });

@@ -9,7 +9,6 @@
 
 #include "actors/alarm.hpp"
 #include "actors/deadline.hpp"
-#include "codec/feature.hpp"
 #include "codec/limits.hpp"
 #include "groups/requests/asked_leaders.hpp"
 #include "groups/requests/write_trace.hpp"
@@ -175,18 +174,14 @@ hop choose(forwarder_state& state, const std::string& group, known_way way) {
   return next_hop(std::move(way));
 }
 
-/// Lets the leader continue the trace of a write, if it has one and the group's level allows it.
-codec::request addressed(const forwarder_state& state, routed_request& p) {
+/// Lets the leader continue the trace of a write, if it has one.
+codec::request addressed(routed_request& p) {
   auto r = p.request;
   if (r.group.empty()) r.group = p.group;
   if (!p.trace) return r;
   p.trace->reached("forwarded to node " + to_string(p.last.to));
-  const auto entry = state.options.groups->find(p.group);
-  if (p.from != request_source::replica ||
-      (entry && supports(entry->level(), codec::feature::forwarded_traces))) {
-    auto traced = codec::encode_traced_group({p.trace->context(), p.group});
-    if (traced.size() <= codec::request_group_bytes_max) r.group = std::move(traced);
-  }
+  auto traced = codec::encode_traced_group({p.trace->context(), p.group});
+  if (traced.size() <= codec::request_group_bytes_max) r.group = std::move(traced);
   return r;
 }
 
@@ -225,11 +220,8 @@ void ask(self_pointer self, const routed_ptr& p, known_way way) {
                   asked = name == 0 ? nullptr : state.asked](result outcome) mutable {
     place.reset();
     if (asked && !asked->take(p->group, name)) return;
-    if (!outcome && p->request.after) {
-      outcome = raft::unexpected(codec::explain_unknown_wait(outcome.error()));
-    }
     const auto code = outcome ? error_code::ok : outcome.error().code;
-    if (p->from != request_source::relayed && may_repeat(code, !is_named || p->trace)) {
+    if (p->from != request_source::relayed && may_repeat(code, !is_named)) {
       return send(me, hop_ended{p, std::move(outcome).error(), true});
     }
     // First, so that the caller's next request finds the forwarder up to date. An exception must
@@ -239,8 +231,8 @@ void ask(self_pointer self, const routed_ptr& p, known_way way) {
     }
     p->done->answer(std::move(outcome));
   };
-  send_over_link(*state.options.links, p->last, addressed(state, *p), self->clock().now(),
-                 p->deadline, std::move(replied));
+  send_over_link(*state.options.links, p->last, addressed(*p), self->clock().now(), p->deadline,
+                 std::move(replied));
 }
 
 bool check_name(self_pointer self, const routed_ptr& p);
@@ -432,11 +424,6 @@ void after_hop(self_pointer self, const hop_ended& ended) {
   const bool is_late = p->deadline <= self->clock().now() + pause_after(p->pauses);
   if (p->request.after && why.code == error_code::read_timed_out && is_late) {
     return p->done->fail(why);  // it has waited in vain, which does not mean that no node leads
-  }
-  if (why.code == error_code::unknown_group && p->from == request_source::replica && p->trace) {
-    // The other node's program does not know traces.
-    std::exchange(p->trace, nullptr)->reached("forwarded again without the trace");
-    if (!asked.is_relay) return ask(self, p, {asked.to});
   }
   const request_facts request{p->from, request_stage::failed, asked, p->hops, why.code};
   // The text of not_leader speaks of the other node as "this node".

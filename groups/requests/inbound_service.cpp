@@ -3,7 +3,6 @@
 #include "codec/address.hpp"
 #include "codec/group_name.hpp"
 #include "codec/session_codec.hpp"
-#include "groups/replicas/content_checker.hpp"
 #include "groups/requests/write_trace.hpp"
 
 namespace troupe::groups {
@@ -163,10 +162,6 @@ void inbound_service::requests(std::vector<codec::request> arrived,
                        std::move(done));
         continue;
       case codec::request_kind::query_local:
-        if (r.group == content_question) {
-          tell_content(r, std::move(done));
-          continue;
-        }
         if (r.group == barrier_question) {
           backend_->barrier(std::string(r.data.view()), timeout, false, std::move(done));
           continue;
@@ -219,36 +214,6 @@ void inbound_service::administer(codec::request r, completion done) {
     default:
       done(raft::unexpected(error{error_code::invalid_argument, "unknown kind of request", {}}));
   }
-}
-
-/// One at a time: whoever asks while another one is answered asks again some other time.
-void inbound_service::tell_content(const codec::request& r, completion done) {
-  const auto entry = groups_->find(std::string(r.data.view()));
-  const auto snapshotter = snapshotter_->get();
-  if (!entry || !snapshotter) {
-    return done(raft::unexpected(error{error_code::unknown_group, "no such group", {}}));
-  }
-  if (wants_data(*entry)) return done(lacks_data());
-  auto turn = std::make_shared<bool>(true);
-  {
-    const std::lock_guard lock(guard_);
-    if (!reading_.expired()) {
-      return done(
-          raft::unexpected(error{error_code::overloaded, "another state read is in progress", {}}));
-    }
-    reading_ = turn;
-  }
-  actors::send(
-      *snapshotter,
-      actors::content_job{
-          entry->id(), [entry, turn = std::move(turn), done = std::move(done)](const auto& found) {
-            if (!found) {
-              return done(raft::unexpected(
-                  error{error_code::storage_failed, "the state cannot be read", {}}));
-            }
-            done(to_response({{found->point.index, found->point.term, found->compared_hash()},
-                              entry->copied_at()}));
-          }});
 }
 
 void inbound_service::take_snapshot_part(const codec::request& r, completion done) {

@@ -6,7 +6,6 @@
 #include <atomic>
 #include <functional>
 #include <memory>
-#include <mutex>
 
 #include "actors/links/peer_listener.hpp"
 #include "actors/published.hpp"
@@ -23,14 +22,11 @@ class inbound_service : public actors::peer_service {
   inbound_service(std::shared_ptr<const node_facts> facts, std::shared_ptr<local_groups> groups,
                   std::shared_ptr<local_backend> backend,
                   std::shared_ptr<actors::published<actors::snapshot_intake_actor>> intake,
-                  std::shared_ptr<actors::published<actors::snapshotter_actor>> snapshotter =
-                      std::make_shared<actors::published<actors::snapshotter_actor>>(),
                   std::shared_ptr<const neighbours> parts = nullptr)
       : facts_(std::move(facts)),
         groups_(std::move(groups)),
         backend_(std::move(backend)),
         intake_(std::move(intake)),
-        snapshotter_(std::move(snapshotter)),
         parts_(std::move(parts)) {}
 
   [[nodiscard]] error welcome(const codec::hello& said) override;
@@ -59,19 +55,15 @@ class inbound_service : public actors::peer_service {
   void note(rejection rejected) const;
   void administer(codec::request r, completion done);
   void take_snapshot_part(const codec::request& r, completion done);
-  void tell_content(const codec::request& r, completion done);
 
   std::shared_ptr<const node_facts> facts_;
   std::shared_ptr<local_groups> groups_;
   std::shared_ptr<local_backend> backend_;
   std::shared_ptr<actors::published<actors::snapshot_intake_actor>> intake_;
   std::atomic<bool> is_closed_{false};
-  std::shared_ptr<actors::published<actors::snapshotter_actor>> snapshotter_;
   std::shared_ptr<const neighbours> parts_;  ///< null: other nodes ask none
   request_check check_;
   catalog_handler catalog_;
-  std::mutex guard_;
-  std::weak_ptr<bool> reading_;  ///< lives while a state is read for another node
 };
 
 }  // namespace troupe::groups

@@ -289,6 +289,4 @@ class local_groups {
   entry_index by_name_;  ///< by the hash of the name, which is not the id of a shard
 };
 
-using directory = local_groups;  ///< its name in earlier releases
-
 }  // namespace troupe::groups

@@ -32,7 +32,7 @@ class node_clock : public std::enable_shared_from_this<node_clock> {
   /// `tick` runs on an I/O thread, and may be running when unsubscribe() returns.
   void subscribe(const void* who, caf::actor_system& system, std::function<void()> tick = {});
   void unsubscribe(const void* who);
-  /// No clock is sampled before this is called, because older releases do not know the request.
+  /// No clock is sampled before this is called, so a node that needs no time sends nothing.
   /// `is_urgent`: the next samples are taken at once, unless the last are younger than recheck_ms.
   void want_samples(bool is_urgent);
 

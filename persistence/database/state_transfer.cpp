@@ -12,11 +12,9 @@
 #include <vector>
 
 #include "codec/backup_format.hpp"
-#include "codec/feature.hpp"
 #include "persistence/database/cluster_records.hpp"
 #include "persistence/database/snapshot_tables.hpp"
 #include "persistence/durable_file.hpp"
-#include "persistence/group_agreement.hpp"
 #include "persistence/rocks_status.hpp"
 
 namespace troupe::persistence {
@@ -52,17 +50,6 @@ class frozen_generation {
   }
   [[nodiscard]] raft::expected<applied_configuration, status> configuration() const {
     return record(state_space::configuration, decode_applied_configuration);
-  }
-
-  /// What the group's members have agreed on. A record that cannot be read is noticed elsewhere.
-  [[nodiscard]] codec::group_level level() const {
-    rocksdb::ReadOptions reads;
-    reads.snapshot = snapshot_;
-    std::string value;
-    const auto key = state_key(generation_, state_space::own).append(agreement_key);
-    const auto found = db_.Get(reads, key, &value);
-    const auto known = codec::decode_agreement(value);
-    return found.ok() && known ? known->level : codec::group_level::level_0;
   }
 
   /// Calls visit(space, key within the space, value) until it fails.
@@ -293,24 +280,17 @@ raft::expected<content, status> content_of(rocksdb::DB& db, const state_generati
   frozen_generation from(db, generation);
   const auto point = from.point();
   if (!point) return unexpected(point.error());
-  // Whoever knows the first level only counts all records.
-  const bool counts_all = !codec::supports(from.level(), codec::feature::content_checks);
   codec::content_sum sum;
-  std::uint64_t data_hash = sum.hash();
   auto done =
       from.for_each([&](state_space space, std::string_view key, std::string_view value) -> status {
         if (!is_wanted) return {status_code::fenced, "the state store is closing"};
         if (space == state_space::applied || space == state_space::configuration) return {};
         const codec::backup_record r{static_cast<char>(space), key, value};
-        if (counts_all || !tells_of_cluster(generation.group, r)) sum.add(r);
-        if (space == state_space::data) data_hash = sum.hash();  // these keys come first
+        if (!tells_of_cluster(generation.group, r)) sum.add(r);
         return {};
       });
   if (!done.ok()) return unexpected(std::move(done));
-  if (!codec::supports(from.level(), codec::feature::replica_rebuilds)) {
-    return content{*point, sum.hash()};
-  }
-  return content{*point, sum.hash(), data_hash};
+  return content{*point, sum.hash()};
 }
 
 }  // namespace troupe::persistence

@@ -46,11 +46,6 @@ status drop_other_generations(rocksdb::DB& db, const state_generation& kept);
 struct content {
   applied_point point;
   std::uint64_t hash = 0;
-  /// From level 2 on replicas compare this hash of the processor's keys alone: sessions store
-  /// responses, and those may differ without harm.
-  std::optional<std::uint64_t> data_hash{};
-
-  [[nodiscard]] std::uint64_t compared_hash() const { return data_hash.value_or(hash); }
 };
 /// Fails with fenced as soon as `is_wanted` is false.
 raft::expected<content, status> content_of(rocksdb::DB& db, const state_generation& generation,

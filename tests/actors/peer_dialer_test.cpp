@@ -36,8 +36,6 @@ class far_side {
   void hang_up() { connection_->close("gone"); }
 
   bool answers = true;
-  std::uint32_t newest_protocol = codec::protocol_version;
-  std::vector<std::uint32_t> protocols;  ///< of the hellos heard
   std::size_t connections = 0;
   std::size_t pings = 0;
 
@@ -50,18 +48,13 @@ class far_side {
       connection_ = std::make_shared<actors::frame_connection>(
           std::move(*socket_), actors::frame_limits{codec::frame_body_bytes_max, 1h, std::nullopt});
       connection_->start(
-          {[this](auto kind, const auto& body) { hear(kind, body); }, [] {}, [](const auto&) {}});
+          {[this](auto kind, const auto&) { hear(kind); }, [] {}, [](const auto&) {}});
       accept();
     });
   }
-  void hear(codec::frame_kind kind, const raft::bytes& body) {
+  void hear(codec::frame_kind kind) {
     if (kind == codec::frame_kind::hello) {
-      protocols.push_back(codec::decode_hello(body.view())->protocol);
-      codec::hello_reply answer;
-      answer.protocol = newest_protocol;
-      // As the first release does with every protocol that is not its own.
-      if (protocols.back() > newest_protocol) answer.code = error_code::invalid_argument;
-      return say(codec::frame_kind::hello_reply, codec::encode(answer));
+      return say(codec::frame_kind::hello_reply, codec::encode(codec::hello_reply{}));
     }
     if (kind != codec::frame_kind::ping) return;
     ++pings;
@@ -76,9 +69,7 @@ class far_side {
 
 struct dialer_rig {
   explicit dialer_rig(std::chrono::milliseconds suspect_after,
-                      std::chrono::milliseconds silence_max = 1h,
-                      std::uint32_t protocol_there = codec::protocol_version) {
-    far.newest_protocol = protocol_there;
+                      std::chrono::milliseconds silence_max = 1h) {
     actors::dialer_options o;
     o.host = "127.0.0.1";
     o.port = far.port();
@@ -196,15 +187,6 @@ TEST_CASE("a process that stood still itself takes nobody for silent") {
   }
   CHECK(r.run_pings(10));
   CHECK(r.silences == 0);
-}
-
-TEST_CASE("an older node is spoken to in its own protocol, and in the newest once it knows that") {
-  dialer_rig r(20ms, 1h, codec::protocol_oldest);
-  CHECK(r.far.protocols == std::vector<std::uint32_t>{3, 2});
-  r.far.newest_protocol = codec::protocol_version;
-  r.far.hang_up();
-  REQUIRE(r.run_until([&] { return r.ups == 2; }));
-  CHECK(r.far.protocols == std::vector<std::uint32_t>{3, 2, 3});
 }
 
 namespace {

@@ -318,6 +318,13 @@ struct door {
   std::deque<tcp::socket> open;
 };
 
+TEST_CASE("a node or client of another protocol is rejected") {
+  door d(4, 2);
+  auto said = GENERATE(codec::hello{}, door::node(2));
+  said.protocol = GENERATE(codec::protocol_version - 1, codec::protocol_version + 1);
+  CHECK(d.greet(said) == error_code::invalid_argument);
+}
+
 TEST_CASE("only nodes learn birth and lineage, and ask the parts of a server") {
   const bool is_node = GENERATE(false, true);
   actors::listener_options o;

@@ -94,7 +94,6 @@ struct sender_rig : small_snapshot {
     o.member = spawn_member(t, member);
     o.transfer = 1;
     o.part_timeout = 10s;
-    o.checked_bytes_per_second = 10;
     sender = t.keep(actors::spawn_snapshot_sender(*t.system, std::move(o)));
     t.run();
   }
@@ -176,15 +175,14 @@ TEST_CASE("a partial snapshot is deleted ten minutes after its last chunk") {
   CHECK(r.t.timers() == 0);
 }
 
-TEST_CASE("the timeout of the last chunk allows for verifying the whole snapshot") {
+TEST_CASE("each chunk has its own timeout, and the reply to the last one ends the transfer") {
   sender_rig r;
   CHECK(r.last().deadline - r.t.now() == 10s);
   r.answer();
   CHECK(r.last().deadline - r.t.now() == 10s);
   r.answer();
-  // 1,000 bytes, verified at 10 per second.
-  CHECK(r.last().deadline - r.t.now() == 110s);
-  CHECK(r.last().request.timeout_ms == 110'000);
+  CHECK(r.last().deadline - r.t.now() == 10s);
+  CHECK(r.last().request.timeout_ms == 10'000);
   CHECK(r.member->sent.empty());
   r.answer();
   REQUIRE(r.member->sent.size() == 1);

@@ -29,13 +29,6 @@ TEST_CASE("a hello with credentials has fixed bytes") {
   CHECK(codec::encode(codec::hello{}, {"ann", ""}) == codec::encode(codec::hello{}));
 }
 
-TEST_CASE("a protocol 2 hello carries no credentials") {
-  codec::hello old;
-  old.protocol = 2;
-  CHECK(codec::encode(old, {"ann", "pw"}) == codec::encode(old));
-  CHECK(*codec::decode_credentials(codec::encode(old)) == codec::credentials{});
-}
-
 TEST_CASE("oversized or mistyped credentials are rejected with the field name") {
   const auto refusal_of = [](const char* hex) {
     const auto read = codec::decode_credentials(samples::from_hex(hex));

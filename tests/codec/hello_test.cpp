@@ -13,20 +13,6 @@ using namespace troupe;
 
 namespace {
 
-/// What the first release says.
-codec::hello of_protocol_2(codec::hello h) {
-  h.protocol = 2;
-  h.level = codec::group_level::level_0;
-  h.lineage = {};
-  return h;
-}
-codec::hello_reply of_protocol_2(codec::hello_reply r) {
-  r.protocol = 2;
-  r.level = codec::group_level::level_0;
-  r.lineage = {};
-  return r;
-}
-
 codec::hello node_hello() {
   codec::hello h;
   h.cluster = "troupe";
@@ -61,30 +47,29 @@ std::string refusal_of(const std::string& body) {
 TEST_CASE("hellos of nodes and of clients survive their encoding") {
   CHECK(*codec::decode_hello(codec::encode(node_hello())) == node_hello());
   CHECK(*codec::decode_hello(codec::encode(codec::hello{})) == codec::hello{});
-  const auto old = of_protocol_2(node_hello());
-  CHECK(*codec::decode_hello(codec::encode(old)) == old);
 }
 
 TEST_CASE("the answers to a hello survive their encoding") {
   CHECK(*codec::decode_hello_reply(codec::encode(accepted_reply())) == accepted_reply());
-  const auto old = of_protocol_2(accepted_reply());
-  CHECK(*codec::decode_hello_reply(codec::encode(old)) == old);
   codec::hello_reply refused;
   refused.code = error_code::invalid_argument;
   refused.message = "this is node 2 of cluster troupe";
   CHECK(*codec::decode_hello_reply(codec::encode(refused)) == refused);
 }
 
-TEST_CASE("the bytes of protocol 2 are what the first release reads and writes") {
-  // On the wire: do not change.
-  const auto hello = codec::encode(of_protocol_2(node_hello()));
-  CHECK(samples::to_hex(hello) == "9702a674726f757065010203ae3132372e302e302e313a3731303105");
-  CHECK(samples::to_hex(codec::encode(of_protocol_2(codec::hello{}))) == "9702a0000000a000");
-  CHECK(samples::to_hex(codec::encode(of_protocol_2(accepted_reply()))) ==
-        "9600a0a674726f757065020906");
-  CHECK(samples::to_hex(codec::encode_frame(codec::frame_kind::hello, hello)) ==
-        "547201010000001c0ea4a03f6dbb85e3"
-        "9702a674726f757065010203ae3132372e302e302e313a3731303105");
+TEST_CASE("a hello of protocol 2 is readable, and its rejection has the form of that protocol") {
+  const auto old = codec::decode_hello(samples::from_hex("97 02 a0 01 02 03 a0 05"));
+  REQUIRE(old.has_value());
+  CHECK(old->protocol == 2);
+  auto rejection = accepted_reply();
+  rejection.protocol = old->protocol;
+  rejection.code = error_code::invalid_argument;
+  rejection.message = "no";
+  const auto sent = codec::encode(rejection);
+  CHECK(sent.starts_with(samples::from_hex("96")));
+  CHECK(sent.ends_with(samples::from_hex("a2 6e6f a6 74726f757065 02 09 06")));
+  CHECK(codec::decode_hello_reply(sent).value().message == "no");
+  CHECK_FALSE(codec::decode_hello_reply(samples::from_hex("96 00 a0 a6 74726f757065 02 09 06")));
 }
 
 TEST_CASE("the bytes of protocol 3 are what they have always been") {
@@ -100,7 +85,6 @@ TEST_CASE("a hello of a later protocol stays readable, so that the refusal can n
   const auto later = codec::decode_hello(samples::from_hex("97 04 a0 00 00 00 a0 92 c3 01"));
   REQUIRE(later.has_value());
   CHECK(later->protocol == 4);
-  CHECK(refusal_of(samples::from_hex("96 02 a0 00 00 00 a0")) == "hello: 6 fields, must be 7");
   CHECK(refusal_of(samples::from_hex("97 03 a0 00 00 00 a0 00")) == "hello: 7 fields, must be 10");
 }
 
@@ -145,7 +129,7 @@ TEST_CASE("a refused hello names its field and limit") {
   CHECK(refusal_of(codec::encode(node_hello()) + "x") ==
         "hello: msgpack: 1 bytes after the object");
   CHECK(codec::decode_hello_reply(samples::from_hex("98 00 a0 a0 00 00 00 03 00")).error().what ==
-        "hello_reply: 8 fields, must be 6 or at least 10");
+        "hello_reply: 8 fields, must be at least 10");
 }
 
 TEST_CASE("the longest hello fits the limit of its frame") {

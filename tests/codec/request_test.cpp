@@ -1,6 +1,5 @@
 // Requests and replies, group names and error codes: what clients and nodes say to each other.
 #include <catch2/catch.hpp>
-#include <map>
 
 #include "codec/group_name.hpp"
 #include "tests/codec/samples.hpp"
@@ -111,26 +110,6 @@ TEST_CASE("an error code of a later version reads as one that gives the same adv
   CHECK(read("1f") == error_code::overloaded);
   CHECK(read("3f") == error_code::outcome_unknown);
   CHECK(read("cd0100") == error_code::refused);
-}
-
-TEST_CASE("who speaks protocol 2 gets no error code that closes its connection") {
-  for (const auto& [code, told] :
-       std::map<std::uint16_t, error_code>{{7, error_code::read_timed_out},
-                                           {8, error_code::overloaded},
-                                           {32, error_code::outcome_unknown},
-                                           {33, error_code::outcome_unknown},
-                                           {75, error_code::session_expired},
-                                           {76, error_code::refused}}) {
-    codec::request_reply r = samples::sample_reply();
-    r.code = static_cast<error_code>(code);
-    std::string to_old;
-    codec::append_reply(r, to_old, codec::protocol_oldest);
-    CHECK(codec::decode_replies(raft::bytes(to_old))->front().code == told);
-    std::string to_new;
-    codec::append_reply(r, to_new);
-    // Not decoded, which would replace an unknown code. An array header and the ID precede it.
-    CHECK(to_new.at(2) == static_cast<char>(code));
-  }
 }
 
 TEST_CASE("a request whose time ran out on the way is sent with its last millisecond") {

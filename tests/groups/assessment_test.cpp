@@ -188,19 +188,19 @@ TEST_CASE("a peer receives a group's report once it is a member, until the repli
   table.received(peer, {{7, 1}, {{.group = group}}});
   table.forget(group);
   CHECK(table.changes_for({{}, peer}).reports.empty());
-  CHECK(table.of_peers(group).reported.empty());
+  CHECK(table.of_peers(group).empty());
 }
 
 TEST_CASE("the reports of a peer that does not respond do not count") {
   groups::report_table table(1);
   table.received(node_id{2}, {{7, 1}, {wrote({{8, 1}})}});
   table.received(node_id{2}, {{7, 2}, {wrote({{8, 1}, {9, 2}})}});
-  REQUIRE(table.of_peers({}).reported.size() == 1);
-  CHECK(table.of_peers({}).reported[0].second.checkpoints.size() == 2);
-  table.request_failed(node_id{2}, false);
-  CHECK(table.of_peers({}).reported.empty());
+  REQUIRE(table.of_peers({}).size() == 1);
+  CHECK(table.of_peers({})[0].second.checkpoints.size() == 2);
+  table.request_failed(node_id{2});
+  CHECK(table.of_peers({}).empty());
   table.received(node_id{2}, {{8, 0}, {}});
-  CHECK(table.of_peers({}).reported.empty());
+  CHECK(table.of_peers({}).empty());
 }
 
 }  // namespace assessment_test

@@ -16,7 +16,7 @@ struct parted_cluster : virtual_cluster {
     for (auto& [id, n] : nodes()) {
       n.backend->route_to_shards(n);
       for (const auto& [peer, other] : nodes()) {
-        if (peer != id) n.facts->nodes->connected(peer, codec::group_level::level_0);
+        if (peer != id) n.facts->nodes->connected(peer, codec::oldest_live_level);
       }
     }
     leading = await_leader();

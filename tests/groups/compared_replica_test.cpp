@@ -48,7 +48,6 @@ struct trio {
   explicit trio(const raft::configuration& all = with_learners(3, 0)) {
     for (const auto id : all.members()) {
       auto& m = members.emplace_back(member{id});
-      m.entry->agreed(codec::group_level::level_5);
       m.entry->monitor()->record([&all](actors::replica_facts& f) {
         f.is_loading = false;
         f.members = all;

@@ -43,6 +43,7 @@ struct side {
     if (!other.table.admit(hello())) return false;
     codec::hello_reply reply;
     reply.birth = other.storage;
+    reply.level = codec::oldest_live_level;
     reply.lineage = other.table.cluster_id();
     reply.rescue = other.table.notice_for({id, storage});
     return table.fence_if_given_up(other.id, reply, storage);

@@ -343,10 +343,8 @@ TEST_CASE("transfers and changes that a member cannot take yet come back to it u
   CHECK(r.heard->size() == 2);
 }
 
-TEST_CASE("a trace is passed on from level 1, and left out for a leader that does not know it") {
-  const auto level = GENERATE(codec::group_level::level_0, codec::group_level::level_1);
+TEST_CASE("a trace is passed on to the leader") {
   forwarder_rig r;
-  r.entry->agreed(level);
   const auto trace = std::make_shared<groups::write_trace>(
       codec::trace_context{std::string(32, 'a'), std::string(16, 'b')}, "test", r.t.now());
   groups::propose_request write{
@@ -355,15 +353,8 @@ TEST_CASE("a trace is passed on from level 1, and left out for a leader that doe
   actors::send(*r.forwarder, groups::forward_proposal{"g", raft::node_id{2}, std::move(write)});
   r.t.run();
   const auto traced = codec::encode_traced_group({trace->context(), "g"});
-  CHECK(r.link->requests.at(0).request.group ==
-        (level == codec::group_level::level_0 ? "g" : traced));
-  r.answer_link(0, error_code::unknown_group);
-  CHECK(r.link->requests.at(1).request.group == "g");
-  CHECK(r.link->requests.at(1).request.data.view() == "a");
-  CHECK(r.heard->empty());
-  r.answer_link(1, error_code::unknown_group);
-  CHECK(r.link->requests.size() == 2);
-  CHECK(r.heard->size() == 1);
+  CHECK(r.link->requests.at(0).request.group == traced);
+  CHECK(r.link->requests.at(0).request.data.view() == "a");
 }
 
 TEST_CASE("a shard's leader is found by hints, and remembered until it fails") {

@@ -14,15 +14,17 @@ namespace {
 
 using texts = std::vector<std::string>;
 
-/// The appends that a link was given, as previous index + number of entries.
+/// The appends that a link was given, as previous index + number of indexes.
 texts appends_to(const told_link& link) {
   texts all;
   for (const auto& sent : link.encoded) {
     const auto messages = codec::decode_messages(raft::bytes(sent.bytes));
     REQUIRE(messages);
     for (const auto& m : *messages) {
-      const auto& a = std::get<raft::append_request>(m.message.body);
-      all.push_back(to_string(a.previous_index) + "+" + std::to_string(a.entries.size()));
+      const auto* a = std::get_if<raft::append_request>(&m.message.body);
+      if (a == nullptr) continue;  // a commit notice
+      all.push_back(to_string(a->previous_index) + "+" +
+                    std::to_string(raft::index_count(a->entries)));
     }
   }
   return all;
@@ -123,7 +125,7 @@ TEST_CASE("proposals that come together make one write and one append for each f
   for (int i = 0; i < 100; ++i) g.propose(std::to_string(i));
   g.t.run();
   REQUIRE(g.writer->jobs.size() == jobs + 1);
-  CHECK(g.writer->jobs.back().write->entries.size() == 100);
+  CHECK(raft::index_count(g.writer->jobs.back().write->entries) == 100);
   CHECK(appends_to(*g.links[2]) == texts{"1+100"});
   CHECK(appends_to(*g.links[3]) == texts{"1+100"});
 }

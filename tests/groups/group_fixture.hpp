@@ -10,6 +10,7 @@
 #include "codec/raft_codec.hpp"
 #include "groups/member/group_actor.hpp"
 #include "persistence/memory_state.hpp"
+#include "raft/bundle.hpp"
 #include "tests/actors/actor_fixture.hpp"
 
 namespace troupe::testing {
@@ -121,6 +122,9 @@ class scripted_group {
          .gate = std::move(gate)}));
     actors::send(*member, actors::due{});
     t.run();
+    if (!has_level) return;
+    actors::send(*member, actors::level_agreed{{codec::oldest_live_level, 0}});
+    t.run();
   }
   /// Says that everything written so far is durable, and lets the replies go.
   void sync() {
@@ -188,12 +192,16 @@ class scripted_group {
     for (; looked_at_ < writer->jobs.size(); ++looked_at_) {
       for (const auto& e : writer->jobs[looked_at_].write->entries) {
         if (e->type != raft::entry_type::data) continue;
-        all.push_back(std::string(e->data.view()) + " t" + to_string(e->term));
+        raft::command_reader commands(*e);
+        for (std::uint64_t n = 0; n < e->count; ++n) {
+          all.push_back(std::string(commands.next()) + " t" + to_string(e->term));
+        }
       }
     }
     return all;
   }
 
+  bool has_level = true;  ///< so that no level entry comes before the first command
   std::map<std::uint64_t, std::shared_ptr<told_link>> links{{2, std::make_shared<told_link>()},
                                                             {3, std::make_shared<told_link>()}};
   std::shared_ptr<told_log_writer> writer = std::make_shared<told_log_writer>();

@@ -22,14 +22,14 @@ groups::peer_table table_of_three() {
 }
 
 groups::introduction hello_of_three() {
-  return {three, 33, group_level::level_2, {group_id{7}, 70}, "h:3", 1};
+  return {three, 33, codec::newest_group_level, {group_id{7}, 70}, "h:3", 1};
 }
 
 }  // namespace
 
 TEST_CASE("a handshake is rejected for the level, cluster ID, membership, storage ID or a clone") {
   auto table = table_of_three();
-  table.agreed(group_level::level_1, {group_id{7}, 70});
+  table.agreed(codec::newest_group_level, {group_id{7}, 70});
   REQUIRE_FALSE(table.admit(hello_of_three()));
   const auto reason_if = [&](const auto& change) {
     auto hello = hello_of_three();
@@ -37,7 +37,7 @@ TEST_CASE("a handshake is rejected for the level, cluster ID, membership, storag
     const auto rejected = table.admit(hello);
     return rejected ? name_of(rejected->reason) : "accepted";
   };
-  CHECK(reason_if([](auto& h) { h.level = group_level::level_0; }) == "old_level");
+  CHECK(reason_if([](auto& h) { h.level = codec::oldest_live_level; }) == "old_level");
   CHECK(reason_if([](auto& h) { h.lineage.number = 71; }) == "other_cluster");
   CHECK(reason_if([](auto& h) { h.lineage = {group_id{8}, 71}; }) == "accepted");
   CHECK(reason_if([](auto& h) { h.node = node_id{4}; }) == "not_member");
@@ -79,15 +79,36 @@ TEST_CASE("Raft messages pass only from an accepted process, and only within one
   CHECK(passing() == 1);
 }
 
-TEST_CASE("the common level is the lowest of all nodes, and the first while one is disconnected") {
+TEST_CASE("a peer below the floor is rejected before any group has a level, and is not recorded") {
   auto table = table_of_three();
-  table.connected(two, group_level::level_1);
-  CHECK(table.common_level(group_level::level_2) == group_level::level_0);
-  table.connected(three, group_level::level_2);
-  CHECK(table.common_level(group_level::level_2) == group_level::level_1);
-  CHECK(table.common_level(group_level::level_0) == group_level::level_0);
+  CHECK(table.agreed() == codec::oldest_live_level);
+  auto hello = hello_of_three();
+  hello.level = GENERATE(group_level::level_0, group_level::level_6);
+  hello.address = "h:4";
+  const auto rejected = table.admit(hello);
+  REQUIRE(rejected);
+  CHECK(rejected->reason == rejection_reason::old_level);
+  // A node adopts the level that follows these words.
+  CHECK_THAT(rejected->message, !Catch::Contains("the cluster uses feature level"));
+  CHECK(table.remembered().at(three).birth == 0);
+  CHECK(table.address_of(three) == "h:3");
+  hello.level = codec::oldest_live_level;
+  CHECK_FALSE(table.admit(hello));
+}
+
+TEST_CASE("the common level is the lowest of all nodes, and the floor while one is disconnected") {
+  constexpr auto oldest = codec::oldest_live_level;
+  constexpr auto newest = codec::newest_group_level;
+  auto table = table_of_three();
+  table.connected(two, newest);
+  CHECK(table.common_level(newest) == oldest);
+  table.connected(three, oldest);
+  CHECK(table.common_level(newest) == oldest);
+  table.connected(three, newest);
+  CHECK(table.common_level(newest) == newest);
+  CHECK(table.common_level(oldest) == oldest);
   table.disconnected(two);
-  CHECK(table.common_level(group_level::level_2) == group_level::level_0);
+  CHECK(table.common_level(newest) == oldest);
 }
 
 }  // namespace peer_table_test

@@ -23,8 +23,8 @@ TEST_CASE("a replica that has lost its state reports so, and a healthy one rebui
   const auto sent = reports->changes_for({{}, peer}).reports;
   REQUIRE(sent.size() == 1);
   const codec::replica_report healthy{.state = codec::replica_state::healthy};
-  const groups::replica_set seen_by_peer{
-      raft::make_configuration({self, peer}), {{peer, &healthy}, {self, sent.data()}}, {}};
+  const groups::replica_set seen_by_peer{raft::make_configuration({self, peer}),
+                                         {{peer, &healthy}, {self, sent.data()}}};
   CHECK(groups::replicas_to_rebuild(seen_by_peer) == std::vector{self});
 }
 

@@ -129,7 +129,7 @@ TEST_CASE("an idle leader proposes the feature level again after a stalled write
 
   g.watch->begin(g.t.now());
   g.t.pass(150ms);
-  g.node.facts->nodes->agreed(codec::group_level::level_2);
+  g.node.facts->nodes->agreed(codec::newest_group_level);
   actors::send(*g.member, actors::peer_lost{raft::node_id{2}});
   g.t.pass(150ms);
   REQUIRE(g.status().core.last == before);
@@ -138,7 +138,7 @@ TEST_CASE("an idle leader proposes the feature level again after a stalled write
   g.t.pass(2s);
   REQUIRE(g.status().core.last > before);
   g.sync();
-  CHECK(g.status().level == codec::group_level::level_2);
+  CHECK(g.status().level == codec::newest_group_level);
 }
 
 }  // namespace stalled_disk_test

@@ -130,8 +130,8 @@ TEST_CASE("a member that the others do not know sends its callers elsewhere at o
   c.t.pass(1s);
   CHECK(c.heard == std::vector<std::string>{"remove ok", "one no_leader"});
   SECTION("until it is added again") {
-    c.at(leaves).facts->nodes->connected(leader, codec::group_level::level_0);
-    c.at(leaves).facts->nodes->connected(other, codec::group_level::level_0);
+    c.at(leaves).facts->nodes->connected(leader, codec::oldest_live_level);
+    c.at(leaves).facts->nodes->connected(other, codec::oldest_live_level);
     change(c, leader, "add", {change_kind::add_learner, leaves, "node:" + to_string(leaves)});
     c.t.pass(1s);
     c.propose(leaves, "two");

@@ -20,9 +20,10 @@ void await_ready(cluster& c) {
   }
 }
 
-void await_level(cluster& c, codec::group_level level) {
+void await_level(cluster& c) {
   for (auto& [id, each] : c.nodes()) {
-    REQUIRE(eventually([&, &n = *each] { return cluster::group_of(n).level >= level; }));
+    REQUIRE(eventually(
+        [&n = *each] { return cluster::group_of(n).level >= codec::oldest_live_level; }));
   }
 }
 
@@ -55,13 +56,11 @@ std::vector<node_id> voters_on(cluster& c, std::uint64_t id) {
 }  // namespace
 
 TEST_CASE("a group that is rolled out gets the members that the cluster has when all have it") {
-  const auto level = GENERATE(codec::group_level::level_1, codec::group_level::level_2);
-  cluster c(1, {"counter"}, [level](node_options& o) {
-    o.level_max = level;
+  cluster c(1, {"counter"}, [](node_options& o) {
     if (o.id == node_id{1}) o.members = {{o.id, o.members.at(o.id)}};
     o.join = false;
   });
-  await_level(c, level);
+  await_level(c);
   grow(c);
   c.stop(node_id{1});
   c.start(node_id{1});
@@ -76,9 +75,9 @@ TEST_CASE("a group that is rolled out gets the members that the cluster has when
   }
 }
 
-TEST_CASE("at level 2 a group is founded while a node is down, which then joins it") {
+TEST_CASE("a group is founded while a node is down, which then joins it") {
   cluster c(3);
-  await_level(c, codec::group_level::level_2);
+  await_level(c);
   for (const std::uint64_t id : {1, 2, 3}) add(c.at(id), "earlier");
   c.await_leader("earlier");
   c.stop(node_id{3});
@@ -92,7 +91,7 @@ TEST_CASE("at level 2 a group is founded while a node is down, which then joins 
 
 TEST_CASE("a write during a roll-out is stored by stand-ins, and applied once they have the code") {
   cluster c(3);
-  await_level(c, codec::group_level::level_2);
+  await_level(c);
   add(c.at(1));
   REQUIRE(c.at(1).group("added").propose("5", {testing::patience, {}}).get());
   CHECK(voters_on(c, 1).size() == 3);
@@ -107,7 +106,7 @@ TEST_CASE("a write during a roll-out is stored by stand-ins, and applied once th
 TEST_CASE("many groups that are added together are founded by a few entries") {
   constexpr int count = 200;
   cluster c(1);
-  await_level(c, codec::group_level::level_2);
+  await_level(c);
   const auto before = cluster::group_of(c.at(1)).core.last;
   for (int i = 0; i < count; ++i) add(c.at(1), "g" + std::to_string(i));
   await_ready(c);

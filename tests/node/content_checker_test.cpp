@@ -23,6 +23,13 @@ groups::replica at(std::uint64_t index, std::uint64_t hash, std::uint64_t copied
   return {{raft::log_index{index}, raft::term{1}, hash}, raft::log_index{copied_at}};
 }
 
+/// What node 1 of three voters has found at entry 7, where its own hash is 1.
+groups::collected_hashes with_others(const groups::replica& second, const groups::replica& third) {
+  const std::vector nodes{raft::node_id{1}, raft::node_id{2}, raft::node_id{3}};
+  return {
+      nodes[0], at(7, 1), raft::make_configuration(nodes), {{nodes[1], second}, {nodes[2], third}}};
+}
+
 /// For node 1, in a group whose voters are nodes 1 to `voters`.
 groups::verdict_on_data verdict_of(const groups::replica& own,
                                    const std::vector<groups::other_replica>& others,
@@ -53,9 +60,9 @@ void add_stray_key(const std::string& data) {
   REQUIRE(db->Put({}, keys + "stray", "1").ok());
 }
 
-/// Node 1 of six. Its group is on three of them, and its replica has applied entry 7.
+/// Node 1 of six. Its groups are on three of them, and its replicas have applied entry 7.
 struct checker_rig {
-  explicit checker_rig(codec::group_level level) {
+  explicit checker_rig(std::uint64_t other_groups) {
     auto known = std::make_shared<groups::node_facts>();
     known->self = raft::node_id{1};
     known->nodes = std::make_shared<groups::peer_table>(
@@ -67,37 +74,31 @@ struct checker_rig {
                                              {raft::node_id{6}, "node:6"}},
         codec::known_nodes{});
     for (std::uint64_t n = 2; n <= 6; ++n) links->put(raft::node_id{n}, spawn_link(t, link));
-    add(entry, level);
-    const auto snapshotter = t.keep(t.system->spawn(
-        [this](actors::snapshotter_actor::pointer) -> actors::snapshotter_actor::behavior_type {
-          return {[](const actors::export_job&) {}, [](const actors::install_job&) {},
-                  [](const actors::compact_job&) {},
-                  [this](const actors::content_job& job) {
-                    t.spend(reading_time);
-                    persistence::content found;
-                    found.point.index = raft::log_index{7};
-                    found.point.term = raft::term{1};
-                    found.hash = 1;
-                    job.done(found);
-                  }};
-        }));
-    const auto published = std::make_shared<actors::published<actors::snapshotter_actor>>();
-    published->set(snapshotter);
+    parts.states = disk.open_states("/states");
+    add(entry);
+    for (std::uint64_t id = 1; id <= other_groups; ++id) {
+      add(std::make_shared<groups::group_entry>("g" + std::to_string(id), raft::group_id{id}));
+    }
     parts.facts = known;
     parts.groups = directory;
     parts.links = links;
-    checker.emplace(*t.system, parts, published);
+    checker.emplace(*t.system, parts);
   }
 
-  void add(const groups::group_entry_ptr& group, codec::group_level level) const {
-    group->agreed(level);
-    group->monitor()->record([](actors::replica_facts& f) {
-      f.members = raft::make_configuration({raft::node_id{1}, raft::node_id{2}, raft::node_id{3}});
+  void add(const groups::group_entry_ptr& group) {
+    const auto members =
+        raft::make_configuration({raft::node_id{1}, raft::node_id{2}, raft::node_id{3}});
+    const auto state = *parts.states->open_group(group->id(), members);
+    REQUIRE(state->begin()->commit({raft::log_index{7}, raft::term{1}, {}}).ok());
+    opened.push_back(state);
+    group->monitor()->record([&members](actors::replica_facts& f) {
+      f.members = members;
+      f.is_loading = false;
     });
     directory->put(group);
   }
 
-  std::chrono::seconds reading_time{};  ///< below level 5
+  memory_disk disk;
   std::shared_ptr<told_link> link = std::make_shared<told_link>();
   std::shared_ptr<groups::local_groups> directory = std::make_shared<groups::local_groups>();
   std::shared_ptr<actors::peer_links> links = std::make_shared<actors::peer_links>();
@@ -105,6 +106,7 @@ struct checker_rig {
       std::make_shared<groups::group_entry>("g", codec::group_id_of("g"));
   test_system t{[](caf::actor_system_config& c) { troupe::groups::register_messages(c); }};
   groups::node_parts parts;
+  std::vector<std::shared_ptr<persistence::group_state>> opened;
   std::optional<groups::content_checker> checker;
 };
 
@@ -144,23 +146,8 @@ TEST_CASE("a copied replica does not count against the others until all have bee
   CHECK(verdict_of(at(7, 1), {{two, at(7, 2)}, {three, at(7, 2, 5)}}, 3, later) == verdict::wrong);
 }
 
-TEST_CASE("no hash is requested below the feature level that supports the request") {
-  checker_rig old(codec::group_level::level_0);
-  old.t.pass(1min);
-  CHECK(old.link->requests.empty());
-  checker_rig now(codec::group_level::level_1);
-  now.t.pass(6s);
-  REQUIRE(now.link->requests.size() == 2);
-  CHECK(now.link->requests[0].request.group == "#content");
-  CHECK(now.link->requests[0].request.data.view() == "g");
-}
-
 TEST_CASE("of many groups, five are compared each second") {
-  checker_rig r(codec::group_level::level_1);
-  for (std::uint64_t id = 2; id < 100; ++id) {
-    r.add(std::make_shared<groups::group_entry>("g" + std::to_string(id), raft::group_id{id}),
-          codec::group_level::level_1);
-  }
+  checker_rig r(98);
   r.t.pass(15s);
   const auto compared = r.link->requests.size() / 2;
   CHECK(compared >= 45);
@@ -168,38 +155,27 @@ TEST_CASE("of many groups, five are compared each second") {
 }
 
 TEST_CASE("a replica that was found wrong stays so until a majority agrees with it") {
-  checker_rig r(codec::group_level::level_1);
-  const auto answer = [&](std::uint64_t index, std::uint64_t hash) {
-    r.link->requests.clear();
-    REQUIRE(r.t.pass_until([&] { return r.link->requests.size() == 2; }));
-    for (auto& asked : r.link->requests) asked.done->answer(groups::to_response(at(index, hash)));
-    r.link->requests.clear();
-    r.t.run();
-    return r.entry->differs();
+  groups::group_entry entry("g", codec::group_id_of("g"));
+  const auto after = [&](std::uint64_t index, std::uint64_t hash) {
+    groups::record_verdict(entry, with_others(at(index, hash), at(index, hash)), {});
+    return entry.differs();
   };
   const groups::difference found{raft::log_index{7}, true};
-  CHECK(answer(7, 2) == found);
-  CHECK(groups::held_up(*r.entry) == "g: data differs from the majority at entry 7");
-  CHECK(answer(8, 2) == found);
-  CHECK_FALSE(answer(7, 1));
+  CHECK(after(7, 2) == found);
+  CHECK(groups::held_up(entry) == "g: data differs from the majority at entry 7");
+  CHECK(after(8, 2) == found);
+  CHECK_FALSE(after(7, 1));
 }
 
 TEST_CASE("a node that has lost its data receives it from a replica that is not wrong") {
-  checker_rig r(codec::group_level::level_1);
-  const auto answer = [&](response first, response second) {
-    r.link->requests.clear();
-    REQUIRE(r.t.pass_until([&] { return r.link->requests.size() == 2; }));
-    auto asked = std::exchange(r.link->requests, {});
-    asked[0].done->answer(std::move(first));
-    asked[1].done->answer(std::move(second));
-    r.t.run();
-    return r.entry->take_to_heal();
-  };
-  CHECK_FALSE(answer(groups::lacks_data(), groups::to_response(at(6, 1))).is_none());
-  CHECK_FALSE(r.entry->differs());
-  answer(groups::to_response(at(7, 2)), groups::to_response(at(7, 2)));
-  REQUIRE(r.entry->differs());
-  CHECK(answer(groups::lacks_data(), groups::to_response(at(6, 1))).is_none());
+  const bool is_wrong = GENERATE(false, true);
+  groups::group_entry entry("g", codec::group_id_of("g"));
+  if (is_wrong) groups::record_verdict(entry, with_others(at(7, 2), at(7, 2)), {});
+  auto found = with_others(at(6, 1), at(6, 1));
+  found.awaiting_data = found.others.back().node;
+  found.others.pop_back();
+  groups::record_verdict(entry, found, {});
+  CHECK(entry.take_to_heal() == (is_wrong ? raft::node_id{} : found.awaiting_data));
 }
 
 TEST_CASE("a lost state is rebuilt from the log or from another node") {
@@ -207,8 +183,7 @@ TEST_CASE("a lost state is rebuilt from the log or from another node") {
   cluster c(3, {"counter"}, [](node_options& o) { o.log_entries_kept = 0; });
   const auto lost = c.a_follower();
   auto& other = c.at(lost == raft::node_id{1} ? 2 : 1);
-  REQUIRE(
-      eventually([&] { return cluster::group_of(other).level >= codec::group_level::level_1; }));
+  REQUIRE(eventually([&] { return cluster::group_of(other).level >= codec::oldest_live_level; }));
   for (int i = 0; i < 5; ++i) REQUIRE(other.group("counter").propose("1").get());
   REQUIRE(eventually([&] { return cluster::same_content(other, *c.nodes().at(lost)); }));
   if (is_log_cut) {
@@ -236,7 +211,7 @@ TEST_CASE("a wrong replica is rebuilt from the others, whether or not it leads")
   const auto wrong = leads ? c.await_leader() : c.a_follower();
   auto& node = *c.nodes().at(wrong);
   auto& other = c.at(wrong == raft::node_id{1} ? 2 : 1);
-  REQUIRE(eventually([&] { return cluster::group_of(node).level >= codec::group_level::level_1; }));
+  REQUIRE(eventually([&] { return cluster::group_of(node).level >= codec::oldest_live_level; }));
   processors[wrong]->is_astray = true;
   REQUIRE(text_of(other.group("counter").propose("1").get()) == "1");
   REQUIRE(eventually([&] {
@@ -274,7 +249,7 @@ TEST_CASE("a value that changes outside apply is found and repaired under steady
   const raft::node_id wrong{3};
   REQUIRE(eventually([&] {
     return c.at(1).group("counter").propose("1").get() &&
-           cluster::group_of(c.at(3)).level >= codec::group_level::level_5;
+           cluster::group_of(c.at(3)).level >= codec::oldest_live_level;
   }));
   c.stop(wrong);
   add_stray_key(data);
@@ -302,7 +277,7 @@ TEST_CASE("two replicas that differ stop until the third returns or an operator 
   const raft::node_id wrong{3};
   REQUIRE(eventually([&] {
     return c.at(1).group("counter").propose("1").get() &&
-           cluster::group_of(c.at(3)).level >= codec::group_level::level_5;
+           cluster::group_of(c.at(3)).level >= codec::oldest_live_level;
   }));
   c.stop(wrong);
   add_stray_key(data);
@@ -332,23 +307,14 @@ TEST_CASE("two replicas that differ stop until the third returns or an operator 
   CHECK(eventually([&] { return cluster::same_content(c.at(1), c.at(3)); }));
 }
 
-TEST_CASE("a group that has stopped polls its members during the pause after a large group") {
-  memory_disk disk;
-  checker_rig r(codec::group_level::level_5);
-  r.parts.states = disk.open_states("/states");
-  const auto state =
-      *r.parts.states->open_group(r.entry->id(), r.entry->monitor()->facts().members);
-  REQUIRE(state->begin()->commit({raft::log_index{7}, raft::term{1}, {}}).ok());
-  r.entry->monitor()->record([](actors::replica_facts& f) { f.is_loading = false; });
+TEST_CASE("a group that has stopped polls its members during a pass over many groups") {
+  checker_rig r(98);
   r.entry->set_differs(groups::difference{raft::log_index{7}, false, true});
-  r.add(std::make_shared<groups::group_entry>("large", codec::group_id_of("large")),
-        codec::group_level::level_1);
-  r.reading_time = 1s;
   int polls = 0;
   for (int second = 0; second < 60; ++second) {
     r.t.pass(1s);
     for (const auto& asked : std::exchange(r.link->requests, {})) {
-      if (asked.request.group == groups::hash_question) ++polls;
+      if (codec::decode_hash_request(asked.request.data.view())->group == r.entry->id()) ++polls;
       asked.done->fail(error_code::no_leader, "the node is down");
     }
   }

@@ -124,43 +124,6 @@ TEST_CASE("a new cluster founds a hidden directory, which records its nodes and 
   await_records(c.at(1), ids({1, 2, 3}), 3);
 }
 
-TEST_CASE("one directory is founded at level 2, although a node dies or joins meanwhile") {
-  const bool does_die = GENERATE(true, false);
-  bool is_held = true;
-  cluster c(3, {"counter"}, [&](node_options& o) {
-    if (is_held && o.id == node_id{3}) o.level_max = codec::group_level::level_1;
-  });
-  write_seven(c.at(1), "counter");
-  const auto has_level = [&](codec::group_level level) {
-    return eventually([&] { return cluster::group_of(c.at(1)).level == level; });
-  };
-  REQUIRE(has_level(codec::group_level::level_1));
-  for (auto& [id, each] : c.nodes()) {
-    await_ready(*each);
-    CHECK_FALSE(each->inside().log->groups_with_history().contains(directory_group));
-    CHECK(groups::read_foundings(each->inside().foundings_path).value().groups.size() == 1);
-  }
-
-  is_held = false;
-  restart(c, 3);
-  REQUIRE(has_level(codec::newest_group_level));
-  if (does_die) {
-    c.stop(node_id{3});
-  } else {
-    add_voter(c, c.at(1), c.start_another());
-  }
-  change(c.at(1), {{change_kind::remove, node_id{3}, {}}});
-  c.stop(node_id{3});
-  for (auto& [id, each] : c.nodes()) {
-    await_records(*each, does_die ? ids({1, 2}) : ids({1, 2, 4}));
-    await_sum(*each, "7");
-    REQUIRE(eventually([&, &on = *each] {
-      const auto own = table_of(on).cluster_id();
-      return own.group == directory_group && own == table_of(c.at(1)).cluster_id();
-    }));
-  }
-}
-
 TEST_CASE("the directory keeps its quorum when all nodes are replaced and stopped at once") {
   cluster c(2);
   await_records(c.at(1), ids({1, 2}));

@@ -57,14 +57,11 @@ TEST_CASE("a stopping node rejects new requests and completes accepted ones") {
 }
 
 TEST_CASE("a starting node does not deny a group that its program has yet to add") {
-  const auto level = GENERATE(codec::group_level::level_1, codec::newest_group_level);
-  cluster c(1, {}, [level](node_options& o) { o.level_max = level; });
+  cluster c(1, {});
   REQUIRE(c.at(1).add(std::make_shared<counter>()).code == error_code::ok);
   c.at(1).finish_adding();
   c.await_leader();
-  if (level >= codec::group_level::level_2) {
-    REQUIRE(eventually([&] { return c.at(1).inside().cluster->route("counter").has_value(); }));
-  }
+  REQUIRE(eventually([&] { return c.at(1).inside().cluster->route("counter").has_value(); }));
   c.stop(raft::node_id{1});
   c.start(raft::node_id{1});
   client_options o;

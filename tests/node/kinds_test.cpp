@@ -80,13 +80,6 @@ TEST_CASE("a brief status leaves out the groups of kinds once there are many") {
   CHECK(tenants_shown() == 0);
 }
 
-TEST_CASE("below feature level 6 a node with a kind is ready, and creates no group") {
-  tenant_cluster c(1, [](node_options& o) { o.level_max = codec::group_level::level_5; });
-  CHECK(eventually([&] { return cluster::reasons_of(c.at(1)).empty(); }));
-  CHECK_THAT(c.at(1).create_group("tenant:a").get().message, Catch::Contains("feature level 6"));
-  CHECK(c.at(1).inside().cluster->snapshot()->apps.empty());
-}
-
 TEST_CASE("a removed group is gone on every node, also on one that was down") {
   tenant_cluster c(3);
   c.create("tenant:a");

@@ -1,6 +1,4 @@
 // Nodes of two versions in one cluster: the groups stay at the level that all support.
-#include "cluster/directory/level_check.hpp"
-#include "cluster/placement/directory/records.hpp"
 #include "cluster_fixture.hpp"
 #include "groups/peers/handshake.hpp"
 #include "node/level_raising.hpp"
@@ -18,19 +16,13 @@ bool all_at(cluster& c, group_level level) {
                      [&](auto& n) { return cluster::group_of(*n.second).level == level; });
 }
 
-void hold_at_level_1(node_options& o) {
-  o.level_max = group_level::level_1;
+void hold_at_floor(node_options& o) {
+  o.level_max = codec::oldest_live_level;
 }
 
 /// As if no other node had received the request to adopt the level.
 void adopt_newest_level(node& only) {
   groups::adopt_level(only.inside(), codec::newest_group_level);
-}
-
-bool all_have_directory(cluster& c) {
-  return std::ranges::all_of(c.nodes(), [](auto& n) {
-    return n.second->inside().groups->find(placement::directory_group) != nullptr;
-  });
 }
 
 }  // namespace
@@ -39,12 +31,12 @@ TEST_CASE("a group raises its level once the last node supports it, and keeps ea
   const raft::node_id last{3};
   bool is_old = true;
   cluster c(3, {"counter"}, [&](node_options& o) {
-    if (o.id == last && is_old) o.level_max = group_level::level_0;
+    if (o.id == last && is_old) o.level_max = codec::oldest_live_level;
   });
   for (int i = 1; i <= 20; ++i) {
     REQUIRE(text_of(c.at(1).group("counter").propose("1").get()) == std::to_string(i));
   }
-  CHECK(all_at(c, group_level::level_0));
+  CHECK(all_at(c, codec::oldest_live_level));
 
   is_old = false;
   c.stop(last);
@@ -56,7 +48,7 @@ TEST_CASE("a group raises its level once the last node supports it, and keeps ea
 TEST_CASE("a node keeps its committed level even if its maximum is set lower") {
   bool holds_back = false;
   cluster c(1, {"counter"}, [&](node_options& o) {
-    if (holds_back) o.level_max = group_level::level_0;
+    if (holds_back) o.level_max = codec::oldest_live_level;
   });
   CHECK(eventually([&] { return all_at(c, codec::newest_group_level); }));
   holds_back = true;
@@ -66,37 +58,24 @@ TEST_CASE("a node keeps its committed level even if its maximum is set lower") {
   CHECK(all_at(c, codec::newest_group_level));
 }
 
-TEST_CASE("a node that learns the level from the log starts its directory") {
-  cluster c(3, {"counter"}, hold_at_level_1);
-  REQUIRE(eventually([&] { return all_at(c, group_level::level_1); }));
+TEST_CASE("a node that is held back learns a higher level from the log") {
+  cluster c(3, {"counter"}, hold_at_floor);
+  REQUIRE(eventually([&] { return all_at(c, codec::oldest_live_level); }));
   const auto leader = cluster::group_of(c.at(1)).core.soft.leader;
   adopt_newest_level(c.at(leader.value()));
-  CHECK(eventually([&] { return all_at(c, codec::newest_group_level) && all_have_directory(c); }));
+  CHECK(eventually([&] { return all_at(c, codec::newest_group_level); }));
 }
 
 TEST_CASE("a node that restarts before it has stored the level adopts it from a voter") {
-  const auto held = GENERATE(group_level::level_0, group_level::level_1, group_level::level_2);
-  cluster c(3, {"counter"}, [held](node_options& o) { o.level_max = held; });
+  cluster c(3, {"counter"}, hold_at_floor);
   REQUIRE(eventually([&] { return c.at(3).group("counter").propose("1").get().has_value(); }));
-  REQUIRE(eventually([&] { return all_at(c, held); }));
+  REQUIRE(eventually([&] { return all_at(c, codec::oldest_live_level); }));
   c.stop(raft::node_id{3});
   adopt_newest_level(c.at(1));
   adopt_newest_level(c.at(2));
   c.start(raft::node_id{3});
   CHECK(eventually([&] { return c.at(3).group("counter").propose("1").get().has_value(); }));
-  CHECK(eventually([&] { return all_at(c, codec::newest_group_level) && all_have_directory(c); }));
-}
-
-TEST_CASE("once the level is adopted, a request that needs it waits despite level-max") {
-  cluster c(3, {"counter"}, hold_at_level_1);
-  REQUIRE(eventually([&] { return all_at(c, group_level::level_1); }));
-  const auto& facts = *c.at(1).inside().facts;
-  const auto before = groups::check_placement_level(facts, "an app");
-  CHECK(before.code == error_code::refused);
-  CHECK_THAT(before.message, Catch::Contains("troupectl finish-upgrade"));
-  adopt_newest_level(c.at(1));
-  CHECK(groups::reachable_level(facts) == codec::newest_group_level);
-  CHECK(groups::check_placement_level(facts, "an app").code == error_code::no_leader);
+  CHECK(eventually([&] { return all_at(c, codec::newest_group_level); }));
 }
 
 TEST_CASE("a handshake names the cluster's level only to a member with its own data") {

@@ -1,5 +1,6 @@
 // What node::open() reports to a program that is not a server.
 #include <catch2/catch.hpp>
+#include <filesystem>
 #include <fstream>
 
 #include "tests/persistence/scratch_directory.hpp"
@@ -46,6 +47,12 @@ TEST_CASE_METHOD(single_node, "a required option that is not set is rejected by 
     options.members.clear();
     check_failure("members", "members");
   }
+}
+
+TEST_CASE_METHOD(single_node, "a level_max below the floor is rejected before anything is stored") {
+  options.level_max = codec::group_level::level_6;
+  check_failure("level-max", "level_max is 6");
+  CHECK(std::filesystem::is_empty(scratch.path()));
 }
 
 TEST_CASE_METHOD(single_node, "a file in place of the directory is not reported as a disk error") {

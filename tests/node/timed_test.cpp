@@ -129,13 +129,5 @@ TEST_CASE("a deadline outlasts its leader, and a restart of all nodes") {
   for (auto& [id, n] : c.nodes()) CHECK(has_rung(*n, set.index));
 }
 
-TEST_CASE("below feature level 7 a timed group rejects commands, and names the level") {
-  cluster c(1, {}, [](node_options& o) { o.level_max = codec::group_level::level_6; });
-  add_alarm(c.at(1));
-  const auto why = c.at(1).group("alarm").propose("1", {patience}).get().error();
-  CHECK(why.code == error_code::refused);
-  CHECK_THAT(why.message, Catch::Contains("feature level 7"));
-}
-
 }  // namespace
 }  // namespace timed_test
