@@ -7,7 +7,6 @@
 #include <string>
 #include <vector>
 
-#include "codec/feature.hpp"
 #include "durable/host/hosted_app.hpp"
 #include "http/actors/app_tallies.hpp"
 #include "http/extension.hpp"
@@ -23,8 +22,6 @@ struct app_source {
   using check = std::function<void(const std::string& name, std::function<void(error)> done)>;
   check explain_missing;  ///< why `find` has returned null
   check check_start;      ///< why the app must not be started now, or code ok
-  /// False while the cluster may have a node that does not have the feature.
-  std::function<bool(codec::feature)> supports = [](codec::feature) { return true; };
   std::shared_ptr<app_tallies> tallies = std::make_shared<app_tallies>();
 };
 
