@@ -247,7 +247,7 @@ loaded_member load(self_pointer self, const load_job& job) {
     return {std::move(raised), std::nullopt, nullptr, 0};
   }
   return {persistence::status{}, std::move(stored->restored), std::move(stored->data),
-          stored->log_bytes};
+          stored->log_bytes, std::move(stored->unapplied_context)};
 }
 
 /// Also where nothing is written: others may fill the disk, or make room.

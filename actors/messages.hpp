@@ -172,6 +172,7 @@ struct loaded_member {
   std::optional<raft::restored_state> state;
   std::shared_ptr<persistence::group_state> data;
   std::uint64_t log_bytes = 0;
+  raft::bytes unapplied_context{};  ///< see persistence::stored_member
 };
 
 /// Sent to oneself behind whatever the mailbox holds: act on the batch that came before.

@@ -1,7 +1,9 @@
 #include "codec/configuration_context.hpp"
 
+#include <cstdint>
 #include <utility>
 
+#include "codec/entry_form.hpp"
 #include "codec/packing.hpp"
 #include "codec/tape.hpp"
 
@@ -17,11 +19,10 @@ configuration_context take_context(cursor& c) {
   context.generation_term = raft::term{c.number("context.generation_term")};
   context.generation_index = raft::log_index{c.number("context.generation_index")};
   auto book = decode_book(c.binary("context.book"));
-  const std::uint64_t former_voters = is_closed ? c.number("context.former_voters") : 0;
+  if (is_closed) context.former_voters = take_nodes(c, "context.former_voters");
   if (!c.ok()) return context;
-  context.former_voters = static_cast<std::uint32_t>(former_voters);
-  if (is_closed && (former_voters == 0 || former_voters > UINT32_MAX)) {
-    c.refuse("context.former_voters", "must be a number of voters");
+  if (is_closed && context.former_voters.empty()) {
+    c.refuse("context.former_voters", "must not be empty");
   } else if (!is_closed && context.generation_index.is_none()) {
     c.refuse("context.generation_index", "must not be 0");
   } else if (!book) {
@@ -36,7 +37,7 @@ configuration_context take_context(cursor& c) {
 
 std::string encode_context(const configuration_context& context) {
   auto book = encode_book(context.book);
-  const bool is_closed = context.former_voters != 0;
+  const bool is_closed = !context.former_voters.empty();
   if (!is_closed && context.generation_index.is_none()) return book;
   std::string out;
   string_sink sink{out};
@@ -45,13 +46,14 @@ std::string encode_context(const configuration_context& context) {
   pack(p, context.generation_term);
   pack(p, context.generation_index);
   pack_binary(p, book);
-  if (is_closed) p.pack(context.former_voters);
+  if (is_closed) pack_nodes(p, context.former_voters);
   return out;
 }
 
 raft::expected<configuration_context, decode_error> decode_context(std::string_view record) {
   if (auto book = decode_book(record)) return configuration_context{*std::move(book)};
-  return decode_whole(record, "context", 1 + closed_context_fields, take_context);
+  return decode_whole(record, "context", 1 + closed_context_fields + configuration_nodes_max,
+                      take_context);
 }
 
 }  // namespace troupe::codec

@@ -3,9 +3,9 @@
 // rules.
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "codec/decode_error.hpp"
 #include "codec/membership.hpp"
@@ -20,8 +20,8 @@ struct configuration_context {
   /// until placement is enabled, and the encoding is then that of the book alone.
   raft::term generation_term{};
   raft::log_index generation_index{};
-  /// How many voters the group had before a restore closed it, or 0; see groups/member/closure.hpp.
-  std::uint32_t former_voters = 0;
+  /// Ascending. Empty unless a restore has closed the group; see groups/member/closure.hpp.
+  std::vector<raft::node_id> former_voters{};
   friend bool operator==(const configuration_context&, const configuration_context&) = default;
 };
 

@@ -22,6 +22,29 @@ struct entry_head {
   }
 };
 
+}  // namespace
+
+// On disk and on the wire: do not change.
+std::uint64_t checksum_of(const raft::entry& e) {
+  constexpr std::size_t fixed_bytes = 25;
+  char fixed[fixed_bytes];
+  store_big_endian(e.term.value(), fixed);
+  store_big_endian(e.index.value(), fixed + 8);
+  fixed[16] = static_cast<char>(e.type);
+  // The payload's own hash instead of the payload: one pass over it, and none of it is copied.
+  store_big_endian(checksum64(e.data.view()), fixed + 17);
+  std::string tail = e.peers ? encode_configuration(*e.peers) : std::string();
+  if (e.count > 1 && e.type == raft::entry_type::leap) {
+    tail.resize(sizeof(e.count));
+    store_big_endian(e.count, tail.data());
+  } else if (e.count > 1) {
+    tail.resize(sizeof(std::uint32_t));
+    store_big_endian(static_cast<std::uint32_t>(e.count), tail.data());
+  }
+  const std::uint64_t sum = checksum64({fixed, fixed_bytes}, tail);
+  return sum == 0 ? 1 : sum;
+}
+
 void pack_nodes(string_packer& p, const std::vector<raft::node_id>& nodes) {
   p.pack_array(static_cast<std::uint32_t>(nodes.size()));
   for (const raft::node_id n : nodes) {
@@ -44,29 +67,6 @@ std::vector<raft::node_id> take_nodes(cursor& c, const char* field) {
     nodes.push_back(n);
   }
   return nodes;
-}
-
-}  // namespace
-
-// On disk and on the wire: do not change.
-std::uint64_t checksum_of(const raft::entry& e) {
-  constexpr std::size_t fixed_bytes = 25;
-  char fixed[fixed_bytes];
-  store_big_endian(e.term.value(), fixed);
-  store_big_endian(e.index.value(), fixed + 8);
-  fixed[16] = static_cast<char>(e.type);
-  // The payload's own hash instead of the payload: one pass over it, and none of it is copied.
-  store_big_endian(checksum64(e.data.view()), fixed + 17);
-  std::string tail = e.peers ? encode_configuration(*e.peers) : std::string();
-  if (e.count > 1 && e.type == raft::entry_type::leap) {
-    tail.resize(sizeof(e.count));
-    store_big_endian(e.count, tail.data());
-  } else if (e.count > 1) {
-    tail.resize(sizeof(std::uint32_t));
-    store_big_endian(static_cast<std::uint32_t>(e.count), tail.data());
-  }
-  const std::uint64_t sum = checksum64({fixed, fixed_bytes}, tail);
-  return sum == 0 ? 1 : sum;
 }
 
 void pack_configuration(string_packer& p, const raft::configuration& c) {

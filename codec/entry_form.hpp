@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <memory>
+#include <vector>
 
 #include "codec/packing.hpp"
 #include "codec/raft_codec.hpp"
@@ -21,10 +22,13 @@ constexpr std::size_t configuration_tokens_max = 6 + 4 * std::size_t{configurati
 constexpr std::size_t entry_tokens_max = 8;
 
 void pack_entry(string_packer& p, const raft::entry& e);
+void pack_nodes(string_packer& p, const std::vector<raft::node_id>& nodes);
 void pack_configuration(string_packer& p, const raft::configuration& c);
 
 /// Null when the cursor has failed. The payload shares `owner`, in whose bytes the tape lies.
 raft::entry_ptr take_entry(cursor& c, const std::shared_ptr<const void>& owner);
+/// Ascending, and without 0.
+std::vector<raft::node_id> take_nodes(cursor& c, const char* field);
 raft::configuration take_configuration(cursor& c);
 
 }  // namespace troupe::codec

@@ -18,6 +18,17 @@ status begin_behind(log_store& log, raft::group_id group, const raft::snapshot_p
   return log.append({&job, 1});
 }
 
+raft::expected<raft::bytes, status> unapplied_context(const log_store& log, raft::group_id group,
+                                                      const raft::restored_state& state) {
+  for (auto entry = state.configurations.rbegin();
+       entry != state.configurations.rend() && entry->first > state.applied; ++entry) {
+    const auto read = log.read(group, entry->first, entry->first, 1);
+    if (!read) return unexpected(read.error());
+    if (!read->front()->data.empty()) return read->front()->data;
+  }
+  return raft::bytes{};
+}
+
 }  // namespace
 
 raft::expected<stored_member, status> load_member(log_store& log, state_store& states,
@@ -42,7 +53,10 @@ raft::expected<stored_member, status> load_member(log_store& log, state_store& s
     if (!restored) return unexpected(restored.error());
   }
   restored->applied = point.index;
-  return stored_member{std::move(*restored), std::move(*data), log.bytes(group)};
+  auto context = unapplied_context(log, group, *restored);
+  if (!context) return unexpected(context.error());
+  return stored_member{std::move(*restored), std::move(*data), log.bytes(group),
+                       *std::move(context)};
 }
 
 }  // namespace troupe::persistence

@@ -13,6 +13,8 @@ struct stored_member {
   raft::restored_state restored;
   std::shared_ptr<group_state> data;
   std::uint64_t log_bytes = 0;
+  /// The data of the newest configuration entry that has any, unless the state contains that entry.
+  raft::bytes unapplied_context{};
 };
 
 /// Opens the group in both stores. A snapshot is installed in the state first, and in the log

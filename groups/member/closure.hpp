@@ -7,11 +7,12 @@
 #pragma once
 
 #include <algorithm>
-#include <cstdint>
 #include <optional>
+#include <utility>
+#include <vector>
 
 #include "codec/membership.hpp"
-#include "raft/core.hpp"
+#include "raft/configuration.hpp"
 
 namespace troupe::groups {
 
@@ -25,53 +26,50 @@ inline bool closes_group(const codec::membership_request& wanted, const raft::co
              codec::wanted_change{raft::change_kind::add_voter, target.voters.front(), {}}) > 0;
 }
 
-/// The numbers are those of codec::configuration_context::former_voters.
+/// The lists are those of codec::configuration_context::former_voters.
 class closure {
  public:
-  void loaded() { appended_.reset(); }
-  void appended(std::uint32_t former_voters) { appended_ = former_voters; }
-  void applied(std::uint32_t former_voters) { applied_ = former_voters; }
+  using voters = std::vector<raft::node_id>;
 
-  [[nodiscard]] bool is_closed(const raft::core& core) const {
-    const auto& peers = core.peers();
-    if (lacks_voters(peers)) return true;
-    // After a restart, an entry's context is read only when the entry is applied.
-    const bool is_alone = peers.voters.size() == 1 && (!peers.learners.empty() || peers.is_joint());
-    return is_alone && !appended_ && !core.status().peers_applied;
+  void loaded() { appended_.reset(); }
+  void appended(voters former) { appended_ = std::move(former); }
+  void applied(voters former) { applied_ = std::move(former); }
+
+  [[nodiscard]] bool is_closed(const raft::configuration& peers) const {
+    return !newest().empty() && 2 * peers.voters.size() <= newest().size();
   }
 
-  /// For the entry from `now` to `target`. Each member that it removes is one voter less to wait
-  /// for, so an operator who removes the lost ones opens the group.
-  [[nodiscard]] std::uint32_t after(const raft::configuration& now,
-                                    const raft::configuration& target, bool closes) const {
-    const std::ptrdiff_t kept = lacks_voters(now) ? newest() : 0;
-    const auto removed =
-        std::ranges::count_if(now.members(), [&](auto id) { return !target.contains(id); });
-    const std::ptrdiff_t voters = closes ? std::ssize(now.voters) : 0;
-    return static_cast<std::uint32_t>(std::max(kept - removed, voters));
+  /// For the entry from `now` to `target`. The group does not wait for a voter that is removed, so
+  /// an operator who removes the lost ones opens it.
+  [[nodiscard]] voters after(const raft::configuration& now, const raft::configuration& target,
+                             bool closes) const {
+    auto former = target.members();
+    std::erase_if(former, [&](raft::node_id id) {
+      return !was_voter(now, id) && !(closes && now.is_voter(id));
+    });
+    return former;
   }
 
   /// The configuration for a rescue. The restore has demoted the survivors, and the rescue opens
-  /// the group, so they vote again: otherwise one disk would acknowledge its writes.
+  /// the group, so they vote again: otherwise one disk would acknowledge its writes. Other learners
+  /// stay what they are, because one without entries would never give its vote.
   [[nodiscard]] raft::configuration reopened(const raft::configuration& now,
                                              raft::configuration survivors) const {
-    auto& learners = survivors.learners;
-    while (lacks_voters(now) && survivors.voters.size() < newest() && !learners.empty()) {
-      survivors.voters.push_back(learners.front());
-      learners.erase(learners.begin());
+    for (const auto id : std::exchange(survivors.learners, {})) {
+      (was_voter(now, id) ? survivors.voters : survivors.learners).push_back(id);
     }
     std::ranges::sort(survivors.voters);
     return survivors;
   }
 
  private:
-  [[nodiscard]] std::uint32_t newest() const { return appended_.value_or(applied_); }
-  [[nodiscard]] bool lacks_voters(const raft::configuration& peers) const {
-    return newest() != 0 && 2 * peers.voters.size() <= newest();
+  [[nodiscard]] const voters& newest() const { return appended_ ? *appended_ : applied_; }
+  [[nodiscard]] bool was_voter(const raft::configuration& now, raft::node_id id) const {
+    return is_closed(now) && std::ranges::binary_search(newest(), id);
   }
 
-  std::optional<std::uint32_t> appended_;  ///< none: no context since the replica was loaded
-  std::uint32_t applied_ = 0;
+  std::optional<voters> appended_;  ///< none: no context is newer than the loaded state
+  voters applied_;
 };
 
 }  // namespace troupe::groups

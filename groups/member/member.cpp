@@ -56,7 +56,7 @@ void member::begin(actors::loaded_member loaded, clock::time_point now) {
   const auto compacted_to = loaded.state->snapshot.index;
   replica_.applied = loaded.state->applied;
   replica_.entry = replica_.node.groups->find(spec.id);
-  changes_.loaded(*loaded.data);
+  changes_.loaded(loaded);
   agreement_.loaded(loaded);
   snapshots_.loaded(loaded.log_bytes);
   rescue_.loaded(*loaded.state);

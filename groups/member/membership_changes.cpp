@@ -135,7 +135,7 @@ bool membership_changes::yield_to_plan(change_request& r) {
 change_gate::preparation membership_changes::preparation(codec::membership_request asked) const {
   return [this, asked = std::move(asked)](const raft::configuration& target) {
     const auto& placement = replica_.node.placement;
-    return !placement || former_voters(target, asked) != 0 ||
+    return !placement || !former_voters(target, asked).empty() ||
            placement->prepare_change(replica_.spec.id, replica_.core->peers(), target);
   };
 }
@@ -290,8 +290,8 @@ void membership_changes::follow_plan(clock::time_point now) {
 
 // ---- what configuration entries carry ----------------------------------------------------------
 
-std::uint32_t membership_changes::former_voters(const raft::configuration& target,
-                                                const codec::membership_request& asked) const {
+closure::voters membership_changes::former_voters(const raft::configuration& target,
+                                                  const codec::membership_request& asked) const {
   const auto& peers = replica_.core->peers();
   // A new group has no level for a moment.
   const auto level = std::max(agreement_.level(), replica_.facts().nodes->agreed());
@@ -302,7 +302,7 @@ std::uint32_t membership_changes::former_voters(const raft::configuration& targe
 
 raft::bytes membership_changes::context_of(codec::address_book book,
                                            const std::vector<raft::node_id>& to_vote,
-                                           std::uint32_t former_voters,
+                                           closure::voters former_voters,
                                            codec::generation generation) const {
   const auto& facts = replica_.facts();
   mark_to_vote(book, to_vote);
@@ -311,21 +311,24 @@ raft::bytes membership_changes::context_of(codec::address_book book,
   tell_births(book, *facts.nodes, facts.self, facts.birth);
   // A snapshot keeps only the newest context, so no entry may carry an older generation.
   generation = std::max(generation, generation_);
-  return raft::bytes(
-      codec::encode_context({std::move(book), generation.term, generation.index, former_voters}));
+  return raft::bytes(codec::encode_context(
+      {std::move(book), generation.term, generation.index, std::move(former_voters)}));
 }
 
 raft::bytes membership_changes::context_of_survivors(const raft::configuration& peers) {
   std::erase_if(to_vote_, [&](raft::node_id id) { return !peers.is_learner(id); });
-  return context_of(replica_.facts().nodes->book_of(peers.members()), to_vote_, 0);
+  return context_of(replica_.facts().nodes->book_of(peers.members()), to_vote_, {});
 }
 
-void membership_changes::loaded(const persistence::group_state& data) {
-  const auto stored = data.own_view()->get(actors::address_book_key);
-  const raft::bytes context(stored.value_or(std::string{}));
+void membership_changes::loaded(const actors::loaded_member& stored) {
+  const raft::bytes context(
+      stored.data->own_view()->get(actors::address_book_key).value_or(std::string{}));
   read_generation(context);
   replica_.closure.loaded();
-  applied({data.point().peers, context});
+  applied({stored.data->point().peers, context});
+  if (const auto newer = codec::decode_context(stored.unapplied_context.view())) {
+    replica_.closure.appended(newer->former_voters);
+  }
   look_soon();
 }
 
@@ -352,7 +355,7 @@ void membership_changes::applied(const actors::reconfigured& entry) {
   if (replica_.spec.gate) replica_.spec.gate->configured(entry.peers);
 }
 
-std::optional<std::uint32_t> membership_changes::read_addresses(const raft::bytes& context) {
+std::optional<closure::voters> membership_changes::read_addresses(const raft::bytes& context) {
   auto carried = codec::decode_context(context.view());
   if (!carried) return std::nullopt;  // as in the entry that ends a joint configuration
   auto& book = carried->book;

@@ -44,7 +44,7 @@ class membership_changes {
 
   // ---- configuration entries, at each stage of their way ----------------------------------------
 
-  void loaded(const persistence::group_state& data);
+  void loaded(const actors::loaded_member& stored);
   void appended(const raft::entries& entries);
   void committed(const raft::entries& entries);
   void applied(const actors::reconfigured& entry);
@@ -77,13 +77,13 @@ class membership_changes {
   void pause_plan_until(clock::time_point time);
   [[nodiscard]] raft::bytes context_of(codec::address_book book,
                                        const std::vector<raft::node_id>& to_vote,
-                                       std::uint32_t former_voters,
+                                       closure::voters former_voters,
                                        codec::generation generation = {}) const;
   /// For the next entry, which has this `target`. `asked` is empty for the leader's own steps.
-  [[nodiscard]] std::uint32_t former_voters(const raft::configuration& target,
-                                            const codec::membership_request& asked = {}) const;
+  [[nodiscard]] closure::voters former_voters(const raft::configuration& target,
+                                              const codec::membership_request& asked = {}) const;
   /// Returns the context's `former_voters`; none if the entry has no context.
-  std::optional<std::uint32_t> read_addresses(const raft::bytes& context);
+  std::optional<closure::voters> read_addresses(const raft::bytes& context);
   void read_generation(const raft::bytes& context);
 
   replica_parts& replica_;

@@ -42,7 +42,7 @@ struct replica_parts {
 
   [[nodiscard]] const node_facts& facts() const { return *node.facts; }
   [[nodiscard]] bool leads() const { return core->soft().role == raft::role::leader; }
-  [[nodiscard]] bool is_closed() const { return closure.is_closed(*core); }
+  [[nodiscard]] bool is_closed() const { return closure.is_closed(core->peers()); }
 
   /// Links a child actor to the group actor, so that each exits with the other.
   template <class Handle>

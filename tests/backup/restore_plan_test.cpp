@@ -222,16 +222,22 @@ TEST_CASE("restore plan: a group stays closed until a majority of its former vot
   const auto two = with({node(1), node(2)}, {node(3), node(4), node(5)});
   const auto three = with({node(1), node(2), node(3)}, {node(4), node(5)});
   groups::closure closure;
-  CHECK(closure.after(five, alone, false) == 0);
-  CHECK(closure.after(five, alone, true) == 5);
-  closure.appended(5);
-  closure.applied(0);  // an earlier entry
-  CHECK(closure.after(two, three, false) == 5);
-  CHECK(closure.after(three, five, false) == 0);
+  CHECK(closure.after(five, alone, false).empty());
+  CHECK(closure.after(five, alone, true) == five.voters);
+  closure.appended(five.voters);
+  closure.applied({});  // an earlier entry
+  CHECK(closure.is_closed(two));
+  CHECK_FALSE(closure.is_closed(three));
+  CHECK(closure.after(two, three, false) == five.voters);
+  CHECK(closure.after(three, five, false).empty());
 
-  // Node 6 has never voted, so the group does not wait for it once the voters are removed.
+  // Node 6 has never voted. The group does not wait for it, and its removal opens nothing.
   const auto with_learner = with({node(1)}, {node(2), node(3), node(4), node(5), node(6)});
-  CHECK(closure.after(with_learner, with({node(1)}, {node(6)}), false) == 1);
+  CHECK(closure.after(with_learner, with({node(1)}, {node(6)}), false) == std::vector{node(1)});
+  CHECK(closure.after(with_learner, alone, false) == five.voters);
+  // Nor does a rescue promote it.
+  CHECK(closure.reopened(with_learner, with({node(3)}, {node(2), node(6)})) ==
+        with({node(2), node(3)}, {node(6)}));
 }
 
 TEST_CASE("restore plan: a replica rejects a state for an empty group once its log has grown") {

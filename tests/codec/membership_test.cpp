@@ -34,13 +34,14 @@ TEST_CASE("a configuration's context is its address book until it has a generati
   CHECK_FALSE(codec::decode_context(""));
 }
 
-TEST_CASE("a closed group's context counts its former voters, also without a generation") {
-  const codec::configuration_context context{.book = {{node_id{4}, "h:1", 77}}, .former_voters = 2};
+TEST_CASE("a closed group's context names its former voters, also without a generation") {
+  const codec::configuration_context context{.book = {{node_id{4}, "h:1", 77}},
+                                             .former_voters = {node_id{1}, node_id{4}}};
   // On disk: do not change.
-  CHECK(samples::to_hex(codec::encode_context(context)) == "940000c408919304a3683a314d02");
+  CHECK(samples::to_hex(codec::encode_context(context)) == "940000c408919304a3683a314d920104");
   CHECK(*codec::decode_context(codec::encode_context(context)) == context);
-  CHECK_FALSE(codec::decode_context(samples::from_hex("94 02 09 c4 01 90 00")));
-  CHECK_FALSE(codec::decode_context(samples::from_hex("94 02 09 c4 01 90 cf 0000000100000000")));
+  CHECK_FALSE(codec::decode_context(samples::from_hex("94 02 09 c4 01 90 90")));
+  CHECK_FALSE(codec::decode_context(samples::from_hex("94 02 09 c4 01 90 92 04 01")));
 }
 
 TEST_CASE("a membership request survives") {

@@ -18,6 +18,7 @@ struct stored_node {
   state_fixture states;
   std::unique_ptr<log_store> log = open_log();
   std::uint64_t log_bytes = 0;
+  std::string unapplied_context;
 
   std::unique_ptr<log_store> open_log() {
     auto opened = log_store::open({states.scratch.path() + "/log", 1U << 20U, nullptr});
@@ -47,6 +48,7 @@ struct stored_node {
     REQUIRE(loaded);
     states.state = loaded->data;
     log_bytes = loaded->log_bytes;
+    unapplied_context = loaded->unapplied_context.view();
     return std::move(loaded->restored);
   }
   /// The state of another member, at `last`, takes this one's place.
@@ -189,6 +191,28 @@ TEST_CASE("loading: a log that is cut knows the configuration at the cut") {
   const auto m = n.load();
   CHECK(m.snapshot == raft::snapshot_point{log_index{2}, term{1}, voters_of({1, 2, 3})});
   CHECK(n.states.state->point().peers == voters_of({1, 2, 3}));
+}
+
+TEST_CASE("loading: the newest context that the state lacks is read from the log") {
+  stored_node n;
+  n.load();
+  raft::write w;
+  w.hard = hard(1);
+  for (const std::string context : {"older", "newer", ""}) {
+    auto change = std::make_shared<raft::entry>(*entry_of(w.entries.size() + 1, 1));
+    change->type = raft::entry_type::configuration;
+    change->peers = voters_of({1, 2});
+    change->data = raft::bytes(context);
+    w.entries.push_back(change);
+  }
+  const group_write job{group, &w};
+  REQUIRE(n.log->append({&job, 1}).ok());
+  n.restart();
+  n.load();
+  CHECK(n.unapplied_context == "newer");
+  REQUIRE(n.states.state->begin()->commit({log_index{2}, term{1}, voters_of({1, 2})}).ok());
+  n.load();
+  CHECK(n.unapplied_context.empty());
 }
 
 TEST_CASE("loading: a state that lost its unsynced end is brought forward by the log") {
