@@ -30,9 +30,10 @@ inline raft::expected<std::size_t, std::string> best_survivor(
   for (const auto& each : all) {
     if (!has(responded, each.self)) responded.push_back(each.self);
     const bool is_member = has(best->reached, each.self) || has(best->lost, each.self);
-    // A replica that has missed its removal still counts on the others. A rescued node would not
-    // accept its connection.
-    const bool is_outdated = has(each.reached, best->self);
+    // A replica that has missed its removal still counts on some of the members. After a rescue,
+    // they would not accept its connection.
+    const bool is_outdated =
+        std::ranges::any_of(each.reached, [&](auto id) { return has(best->reached, id); });
     if (is_member || is_outdated || each.quorum != quorum_state::present) continue;
     return obstacle(each, "was removed by a rescue and is running in a second cluster: stop it");
   }

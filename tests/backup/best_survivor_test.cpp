@@ -23,6 +23,13 @@ TEST_CASE("a replica that has missed its removal is no second cluster") {
   member.lost = {node_id{1}, node_id{2}};
   CHECK(groups::best_survivor({outdated, member}, {}).value() == 1);
 
+  // The best replica may be one that node 3 has never heard of.
+  auto added = member;
+  added.self = node_id{5};
+  added.last_index = raft::log_index{10};
+  added.reached = {node_id{4}, node_id{5}};
+  CHECK(groups::best_survivor({outdated, member, added}, {}).value() == 2);
+
   outdated.reached = {node_id{2}, node_id{3}};
   CHECK_THAT(groups::best_survivor({outdated, member}, {}).error(),
              Catch::Contains("second cluster"));
