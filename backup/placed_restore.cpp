@@ -173,10 +173,11 @@ bool placed_restore::are_restored(const std::vector<std::string>& groups,
   return ask_voters(groups, {{{"ask", "restored"}, {"origin", origin}}}).code == error_code::ok;
 }
 
-bool placed_restore::is_current(const restore_plan& plan) const {
+error placed_restore::check_current(const restore_plan& plan) const {
   auto at = nlohmann::json::object();
   for (const auto& group : plan.groups) at[group.name] = group.at.value();
-  return ask_voters(names_in(plan), {{{"ask", "current"}, {"at", at}}}).code == error_code::ok;
+  return ask_voters(names_in(plan),
+                    {{{"ask", "current"}, {"at", at}, {"records", plan.has_records}}});
 }
 
 error placed_restore::ask_voters(const std::vector<std::string>& groups,
@@ -377,13 +378,15 @@ call_result placed_restore::answer(const call_message& request) {
   }
   if (ask == "current") {
     restore_plan own;
-    own.has_records = true;
+    own.has_records = fields.at("records").get<bool>();
     for (const auto& name : groups) {
+      if (!node_->inside().groups->find(name)) {
+        return reply_with({error_code::no_leader, "it does not run group " + name + " yet", {}});
+      }
       const raft::log_index at{fields.at("at").at(name).get<std::uint64_t>()};
       own.groups.push_back({name, at, {}});
     }
-    if (own_share_.is_current(own)) return call_message{};
-    return reply_with({error_code::refused, "a group has another state", {}});
+    return reply_with(own_share_.check_current(own));
   }
   if (ask == "check" && fields.contains("may_be_stranded")) {
     const auto names = fields.at("may_be_stranded").get<std::vector<std::string>>();

@@ -41,8 +41,8 @@ class placed_restore {
   /// Asks one voter of each group for restorer::has_restored().
   [[nodiscard]] bool are_restored(const std::vector<std::string>& groups,
                                   const std::string& origin) const;
-  /// Likewise for restorer::is_current().
-  [[nodiscard]] bool is_current(const restore_plan& plan) const;
+  /// Likewise for restorer::check_current().
+  [[nodiscard]] error check_current(const restore_plan& plan) const;
   /// Error change_pending: another node coordinates a restore, or a share is being restored.
   [[nodiscard]] error other_restore(bool counts_shares = true) const;
   /// Whether this node is checking or restoring a backup. Does not block.

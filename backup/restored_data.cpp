@@ -25,9 +25,10 @@ constexpr std::chrono::milliseconds committed_state_timeout{4'000};
 constexpr std::chrono::milliseconds committed_state_poll{20};
 constexpr std::size_t barriers_in_flight_max = 256;
 
-/// Waits until the replicas have applied all that their groups had committed.
+/// Waits until the replicas have applied all that their groups had committed. Unless
+/// `needs_all`, a kind's group may lack a leader, and any replica may be loading.
 error await_committed_state(node& on, std::span<const group_entry_ptr> replicas,
-                            clock::time_point end) {
+                            clock::time_point end, bool needs_all) {
   const auto left = std::chrono::ceil<std::chrono::milliseconds>(end - clock::now());
   std::vector<awaited<result>> barriers(replicas.size());
   for (std::size_t i = 0; i < replicas.size(); ++i) {
@@ -43,7 +44,8 @@ error await_committed_state(node& on, std::span<const group_entry_ptr> replicas,
   for (std::size_t i = 0; i < replicas.size(); ++i) {
     const auto read = barriers[i].wait(raft::unexpected(no_response()), left);
     if (read) behind.emplace(replicas[i]->id(), read->index);
-    if (!read && !replicas[i]->is_of_kind()) fail(*replicas[i], read.error().message);
+    if (!read && (needs_all || !replicas[i]->is_of_kind()))
+      fail(*replicas[i], read.error().message);
   }
   // Also if a group without a leader has used up the time.
   end = std::max(end, clock::now() + (committed_state_timeout / 4));
@@ -52,9 +54,9 @@ error await_committed_state(node& on, std::span<const group_entry_ptr> replicas,
     ids.reserve(behind.size());
     for (const auto& [id, index] : behind) ids.push_back(id);
     const auto statuses = local_statuses(on, ids);
-    std::erase_if(behind, [&statuses](const auto& each) {
+    std::erase_if(behind, [&](const auto& each) {
       const auto now = statuses.find(each.first);
-      return now == statuses.end() || now->second.core.applied >= each.second;
+      return now == statuses.end() ? !needs_all : now->second.core.applied >= each.second;
     });
     if (behind.empty()) break;
   }
@@ -111,9 +113,8 @@ error check_replica_is_empty(node& on, const state_copies& states, raft::group_i
   return {*has_data ? error_code::refused : error_code::no_leader, std::move(why), {}};
 }
 
-bool are_latest_restores(node& on, const state_copies& states,
-                         const std::vector<restored_group>& groups) {
-  for (std::span rest(groups); !rest.empty();) {
+error check_is_current(node& on, const state_copies& states, const restore_plan& plan) {
+  for (std::span rest(plan.groups); !rest.empty();) {
     const auto batch = rest.first(std::min(rest.size(), barriers_in_flight_max));
     rest = rest.subspan(batch.size());
     std::vector<group_entry_ptr> replicas;
@@ -125,13 +126,16 @@ bool are_latest_restores(node& on, const state_copies& states,
       restored_at.push_back(group.at);
     }
     const auto end = clock::now() + committed_state_timeout;
-    if (await_committed_state(on, replicas, end).code != error_code::ok) return false;
+    auto unknown = await_committed_state(on, replicas, end, true);
+    if (unknown.code != error_code::ok) return unknown;
     for (std::size_t i = 0; i < replicas.size(); ++i) {
       const auto record = restore_record_of(states, replicas[i]->id());
-      if (!record || record->at > restored_at[i]) return false;
+      if (!record) return record.error();
+      if (plan.has_records ? record->at == restored_at[i] : record->at <= restored_at[i]) continue;
+      return {error_code::refused, "group " + replicas[i]->name() + " has another state", {}};
     }
   }
-  return true;
+  return {};
 }
 
 error check_groups_are_empty(node& on, const state_copies& states,
@@ -149,7 +153,7 @@ error check_groups_are_empty(node& on, const state_copies& states,
     const auto batch = rest.first(std::min(rest.size(), barriers_in_flight_max));
     rest = rest.subspan(batch.size());
     if (clock::now() < end) {
-      unknown = await_committed_state(on, batch, end);
+      unknown = await_committed_state(on, batch, end, false);
     } else if (!batch.front()->is_of_kind()) {
       unknown = {error_code::no_leader, "the groups respond too slowly; try again", {}};
     }

@@ -34,10 +34,9 @@ raft::expected<restore_record, error> restore_record_of(const state_copies& stat
 error check_replica_is_empty(node& on, const state_copies& states, raft::group_id group,
                              const std::string& name);
 
-/// Whether no later restore has replaced any of these groups, by their committed state. False if
-/// that cannot be read now. Leaves out the groups without a replica on this node.
-bool are_latest_restores(node& on, const state_copies& states,
-                         const std::vector<restored_group>& groups);
+/// Whether the committed state of each group that this node has is still that of `plan`. Errors:
+/// refused if it is not; no_leader or storage_failed if that cannot be read now.
+error check_is_current(node& on, const state_copies& states, const restore_plan& plan);
 
 /// Checks the committed state, by waiting until this node's replicas have applied it. Accepts the
 /// groups that are restored from `origin` already. Errors: refused, as above; no_leader if that

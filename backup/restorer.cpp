@@ -234,10 +234,13 @@ bool restorer::has_restored(const std::vector<std::string>& groups, const std::s
   });
 }
 
-bool restorer::is_current(const restore_plan& plan) {
-  if (!plan.has_records) return true;
-  if (placed_ && mode() != placement::placement_mode::disabled) return placed_->is_current(plan);
-  return are_latest_restores(*node_, *states_, plan.groups);
+error restorer::check_current(const restore_plan& plan) {
+  // No restore has left a record yet.
+  if (!plan.has_records && !codec::supports(agreed_level(*node_), codec::feature::closed_groups)) {
+    return {};
+  }
+  const bool is_placed = placed_ && mode() != placement::placement_mode::disabled;
+  return is_placed ? placed_->check_current(plan) : check_is_current(*node_, *states_, plan);
 }
 
 error restorer::objection_to(const std::vector<std::string>& groups, const std::string& origin) {
@@ -369,8 +372,13 @@ raft::expected<restore_progress, error> restorer::begin(wanted_restore wanted) {
   if (!created) return raft::unexpected(created.error());
   const bool is_intact =
       !repeats_failed && created->empty() && !(last && has_removed_groups(*node_, *last));
-  if (!wanted.replace && is_intact && last_restored(directory_) == wanted.backup &&
-      (!last || is_current(*last))) {
+  const bool repeats = !wanted.replace && is_intact && last_restored(directory_) == wanted.backup;
+  const auto changed = repeats && last ? check_current(*last) : error{};
+  // Going on would find data, and advise --replace for a restore that may be complete.
+  if (changed.code != error_code::ok && changed.code != error_code::refused) {
+    return raft::unexpected(changed);
+  }
+  if (repeats && changed.code == error_code::ok) {
     if (auto other = placed_ ? placed_->other_restore() : error{}; other.code != error_code::ok) {
       return raft::unexpected(std::move(other));
     }

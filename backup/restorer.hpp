@@ -99,8 +99,9 @@ class restorer {
   /// Whether this node's replicas of all these groups are restored from `origin`.
   [[nodiscard]] bool has_restored(const std::vector<std::string>& groups,
                                   const std::string& origin);
-  /// False if a later restore, perhaps through another node, may have replaced a group of `plan`.
-  [[nodiscard]] bool is_current(const restore_plan& plan);
+  /// Error refused: a rescue or a later restore, perhaps through another node, has replaced the
+  /// state of a group of `plan`. After any other error, that is not known.
+  [[nodiscard]] error check_current(const restore_plan& plan);
   /// Error no_leader: this node's replica of a fixed group or shard is stranded. Unless `origin` is
   /// empty (see restore_plan), also those of check_groups_are_empty(). Only data gives refused.
   [[nodiscard]] error objection_to(const std::vector<std::string>& groups,

@@ -117,6 +117,15 @@ class FixedGroupTest(unittest.TestCase):
         self.assertEqual(done.returncode, 1, done.stdout)
         self.assertIn(b"has data already", done.stderr)
 
+    def test_a_repetition_that_cannot_read_the_state_does_not_advise_to_replace_it(self):
+        cluster, first = self.start(3)
+        ctl_json(first.http_address, "restore", "--replace", self.file)
+        wanted = json.dumps({"backup": first.get_json("/health/restore")["backup"], "groups": [KV]})
+        for node in cluster.nodes[1:]:
+            node.kill()
+        response = send(first, "POST", "/admin/v1/restore", wanted)
+        self.assertTrue(response.retriable(), response.body)
+
     def test_a_repetition_through_another_node_changes_nothing(self):
         cluster, first = self.start(3)
         ctl_json(first.http_address, "restore", self.file)
@@ -211,6 +220,28 @@ class AppTest(unittest.TestCase):
 
 
 class PlacedRepetitionTest(unittest.TestCase):
+    def test_a_shard_that_was_recreated_empty_is_restored_again(self):
+        cluster = self.enterContext(ShardedCluster(5, shards=1))
+        cluster.start()
+        cluster.enable_placement()
+        cluster.wait_settled()
+        cluster.ctl("placement", "pause")
+        shard = next(each for each in cluster.wait_converged()["groups"] if each["name"] == "bank")
+        left = [node for node in cluster.nodes if node.id not in shard["voters"]]
+        file = f"{cluster.directory}/backup"
+        total = bank.open_accounts(left[0])
+        cluster.ctl("backup", "--group", "bank", file)
+        with port_forward(left[0]) as only:
+            cluster.try_ctl("restore", "--replace", file, at=only, timeout="2")
+        wait_until(lambda: restored(left[0]) == "done", "the restore")
+        for voter in shard["voters"]:
+            cluster.node(voter).kill()
+        wait_until(lambda: cluster.try_ctl("rescue", "--yes", "--recreate-empty").returncode == 0,
+                   "a rescue")
+        cluster.wait_ready(left)
+        cluster.ctl("restore", file)
+        self.assertEqual(bank.audit(left[0])["balance"], total)
+
     def test_a_node_without_a_replica_notices_a_later_restore(self):
         cluster = self.enterContext(ShardedCluster(4, shards=1))
         cluster.start()
