@@ -35,8 +35,14 @@ bool is_voter_in(const raft::core_status& now) {
 }  // namespace
 
 restore_steps::restore_steps(node& on, const state_copies& states, const std::string& file,
-                             restore_plan& plan, std::function<bool()> is_stopped)
-    : node_(on), states_(states), backup_(file), plan_(plan), is_stopped_(std::move(is_stopped)) {
+                             restore_plan& plan, voters_writer store_voters,
+                             std::function<bool()> is_stopped)
+    : node_(on),
+      states_(states),
+      backup_(file),
+      plan_(plan),
+      store_voters_(std::move(store_voters)),
+      is_stopped_(std::move(is_stopped)) {
   for (const auto& group : plan.groups) {
     const auto* const id = placement::lookup(plan.ids, group.name);
     id != nullptr ? waiting_.push_back({group, *id}) : together_.groups.push_back(group);
@@ -72,12 +78,19 @@ void restore_steps::abandon() {
   for (auto& group : waiting_) group.wanted.at = {};
 }
 
-void restore_steps::drop_lost_voters(restored_group& wanted, const group_status& now) const {
+bool restore_steps::update_voters(restored_group& wanted, const group_status& now) const {
   auto& cluster = *node_.inside().cluster;
   const auto now_ms = cluster.now_ms();
+  auto updated = wanted;
   cluster.read([&](const placement::directory& state) {
-    wanted.voters = remaining_voters(wanted, now.core, state, now_ms);
+    updated.voters = remaining_voters(wanted, now.core, state, now_ms);
   });
+  // Once a new voter is demoted, only the plan tells a restarted node to promote it again.
+  if (!std::ranges::includes(wanted.voters, updated.voters) && !store_voters_(updated)) {
+    return false;
+  }
+  wanted = std::move(updated);
+  return true;
 }
 
 void restore_steps::finish(restored_group wanted, raft::group_id id) {
@@ -104,7 +117,7 @@ bool restore_steps::advance_together(node_status now) {
   std::map<std::string, restored_group*> by_name;
   for (auto& group : together_.groups) by_name.emplace(group.name, &group);
   for (const auto& group : now.groups) {
-    if (group.available) drop_lost_voters(*by_name.at(group.name), group);
+    if (group.available && !update_voters(*by_name.at(group.name), group)) return false;
   }
   if (is_carried_out(together_, now)) {
     for (const auto& group : now.groups) finish(*by_name.at(group.name), group.id);
@@ -161,7 +174,7 @@ bool restore_steps::advance(independent_group& group, const group_status* now,
   if (is_abandoned_ && (now == nullptr || (now->available && !is_voter_in(now->core)))) return true;
   if (now == nullptr || !now->available) return has_left(group);
   auto& wanted = group.wanted;
-  drop_lost_voters(wanted, *now);
+  if (!update_voters(wanted, *now)) return false;
   const auto step = step_of(wanted, *now, reached_);
   if (step == restore_step::none) {
     if (step_of(wanted, *now) != restore_step::none) plan_.warned.insert(wanted.name);

@@ -30,9 +30,12 @@ class restore_steps {
     std::string obstacle{};
   };
 
+  /// Stores a group's changed voters in the plan's file. False if that fails.
+  using voters_writer = std::function<bool(const restored_group&)>;
+
   /// `plan` must outlive this object. Once it is done, that has only the restored groups.
   restore_steps(node& on, const state_copies& states, const std::string& file, restore_plan& plan,
-                std::function<bool()> is_stopped);
+                voters_writer store_voters, std::function<bool()> is_stopped);
 
   /// Call it about ten times a second.
   progress advance();
@@ -58,7 +61,8 @@ class restore_steps {
   void advance_kinds(const node_status& self);
   /// Whether it is removed, or has failed because it is no longer placed on this node.
   bool has_left(const independent_group& group);
-  void drop_lost_voters(restored_group& wanted, const group_status& now) const;
+  /// False if the group must take no step yet.
+  [[nodiscard]] bool update_voters(restored_group& wanted, const group_status& now) const;
   /// Adds the group to the plan's, unless it has failed.
   void finish(restored_group wanted, raft::group_id id);
   /// The result expires when the step has ended, whatever its outcome.
@@ -74,6 +78,7 @@ class restore_steps {
   const state_copies& states_;
   indexed_backup backup_;
   restore_plan& plan_;
+  const voters_writer store_voters_;
   const std::function<bool()> is_stopped_;
   bool is_abandoned_ = false;
   std::vector<raft::node_id> reached_;

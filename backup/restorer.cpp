@@ -784,8 +784,16 @@ bool restorer::check_marked_apps(restore_plan& plan) {
 }
 
 restore_steps& restorer::steps(restore_plan& plan) {
+  const auto store_voters = [path = accepted() + "/plan"](const restored_group& changed) {
+    auto stored = read_plan(path);
+    if (!stored) return false;
+    for (auto& group : (*stored).groups) {
+      if (group.name == changed.name) group.voters = changed.voters;
+    }
+    return write_plan(path, *stored).ok();
+  };
   if (!steps_) {
-    steps_.emplace(*node_, *states_, file_in(accepted()), plan,
+    steps_.emplace(*node_, *states_, file_in(accepted()), plan, store_voters,
                    [this] { return loop_.is_stopped(); });
   }
   return *steps_;

@@ -146,6 +146,21 @@ class FixedGroupTest(unittest.TestCase):
         ctl_json(others, "restore", self.file)
         self.assertEqual(value_of(cluster.nodes[1], "saved"), (200, b"1"))
 
+    def test_a_voter_that_was_promoted_after_the_plan_comes_back_after_a_restart(self):
+        cluster, first = self.start(3)
+        ctl_json(cluster.endpoints(), "member", "demote", "3")
+        with file_gate.Gate(first, lambda one: CHECKED in one.path
+                            or "restored-kv" in one.path) as gate:
+            run = self.enterContext(start_ctl(first.http_address, "restore", self.file))
+            self.addCleanup(run.kill)
+            wait_until(lambda: not gate.waiting.empty(), "the plan")
+            ctl_json(cluster.endpoints(), "member", "promote", "3")
+            gate.step_until(lambda: not first.is_running(),
+                            lambda one: "restored-kv" in one.path and first.kill())
+        first.start()
+        wait_until(lambda: restored(first) == "done", "the restore")
+        self.assertEqual(voters(first, KV), [1, 2, 3])
+
     def test_the_only_voter_takes_no_write_even_after_a_restart(self):
         cluster, first = self.start(3)
         _, second, third = cluster.nodes
