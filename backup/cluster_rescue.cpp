@@ -92,12 +92,12 @@ rescue_result cluster_rescue::rescue_group(const std::string& group, const std::
   const auto view = rescue_here(group, {});
   const bool is_due = view && view->quorum == quorum_state::lost && view->plan == plan;
   if (is_due && directory_ && group != codec::directory_group_name) {
-    if (auto why = prepare_directory(); why.code != error_code::ok) return raft::unexpected(why);
+    if (auto why = prepare(view->lost); why.code != error_code::ok) return raft::unexpected(why);
   }
   return rescue_here(group, plan);
 }
 
-error cluster_rescue::prepare_directory() {
+error cluster_rescue::prepare(const placement::node_list& lost) {
   if (directory_->mode() == placement_mode::running) static_cast<void>(catch_up());
   if (directory_->mode() == placement_mode::running) {
     return {error_code::refused,
@@ -108,9 +108,30 @@ error cluster_rescue::prepare_directory() {
   const auto end = std::chrono::steady_clock::now() + directory_rescue_timeout;
   for (;;) {
     auto why = try_directory_rescue();
-    if (why.code == error_code::ok || std::chrono::steady_clock::now() > end) return why;
+    if (why.code == error_code::ok) return remove_from_fixed_groups(lost);
+    if (std::chrono::steady_clock::now() > end) return why;
     std::this_thread::sleep_for(directory_rescue_pause);
   }
+}
+
+/// A restore can leave one group without a quorum while the others keep theirs. As their member, a
+/// lost node would be admitted when it returns, and would lead the rescued group a second time.
+error cluster_rescue::remove_from_fixed_groups(const placement::node_list& lost) const {
+  for (const auto& entry : node_->inside().groups->all()) {
+    if (entry->is_shard() || entry->name() == codec::directory_group_name) continue;
+    const auto view = rescue_here(entry->name(), {});
+    if (!view || view->quorum != quorum_state::present) continue;
+    codec::membership_request removal;
+    for (const auto id : view->lost) {
+      if (placement::has(lost, id)) removal.changes.push_back({raft::change_kind::remove, id, {}});
+    }
+    if (removal.changes.empty()) continue;
+    awaited<result> changed;
+    node_->inside().backend->change(entry->name(), removal, directory_rescue_timeout, true,
+                                    changed.taker());
+    if (const auto done = changed.wait(raft::unexpected(no_response())); !done) return done.error();
+  }
+  return {};
 }
 
 /// Every node chooses the same survivor, and its plan is valid once, so concurrent calls are safe.

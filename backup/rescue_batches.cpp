@@ -1,5 +1,6 @@
 // The functions of cluster_rescue that survey and rescue many groups with one request.
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -111,13 +112,16 @@ std::vector<surveyed_replica> cluster_rescue::survivors_after(const std::string&
 
 raft::expected<text_by_group, error> cluster_rescue::rescue_groups(const text_by_group& plans) {
   // Only for a plan that still holds: otherwise a node may have been lost that nobody has named.
-  const auto needs_directory = [this](const auto& plan) {
-    if (plan.first == codec::directory_group_name) return false;
-    const auto view = rescue_here(plan.first, {});
-    return view && view->quorum == quorum_state::lost && view->plan == plan.second;
-  };
-  if (std::ranges::any_of(plans, needs_directory)) {
-    if (auto why = prepare_directory(); why.code != error_code::ok) return raft::unexpected(why);
+  std::optional<std::set<raft::node_id>> lost;
+  for (const auto& [group, plan] : plans) {
+    if (group == codec::directory_group_name) continue;
+    const auto view = rescue_here(group, {});
+    if (!view || view->quorum != quorum_state::lost || view->plan != plan) continue;
+    (lost ? *lost : lost.emplace()).insert(view->lost.begin(), view->lost.end());
+  }
+  if (auto why = lost ? prepare({lost->begin(), lost->end()}) : error{};
+      why.code != error_code::ok) {
+    return raft::unexpected(why);
   }
   std::vector<awaited<rescue_result>> results;
   for (const auto& [group, plan] : plans) {

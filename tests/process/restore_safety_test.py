@@ -232,6 +232,11 @@ class AppTest(unittest.TestCase):
             self.assertEqual(voters(second, f"bank:{shard}"), [2, 3])
         cluster.ctl("app", "start", "bank")
         self.assertEqual(bank.audit(second)["balance"], self.total)
+        # The other groups never lost their quorum, and must not admit the node either.
+        self.first.start()
+        wait_until(lambda: any("given up by a rescue" in each["message"] for each in
+                               (self.first.group("bank:0") or {}).get("problems", [])), "the fence")
+        self.assertEqual(bank.audit(second)["balance"], self.total)
 
 
 class PlacedRepetitionTest(unittest.TestCase):
