@@ -108,18 +108,19 @@ error cluster_rescue::prepare(const placement::node_list& lost) {
   const auto end = std::chrono::steady_clock::now() + directory_rescue_timeout;
   for (;;) {
     auto why = try_directory_rescue();
-    if (why.code == error_code::ok) return remove_from_fixed_groups(lost);
-    if (std::chrono::steady_clock::now() > end) return why;
+    if (why.code == error_code::ok) why = remove_from_healthy_groups(lost);
+    if (why.code == error_code::ok || std::chrono::steady_clock::now() > end) return why;
     std::this_thread::sleep_for(directory_rescue_pause);
   }
 }
 
 /// A restore can leave one group without a quorum while the others keep theirs. As their member, a
 /// lost node would be admitted when it returns, and would lead the rescued group a second time.
-error cluster_rescue::remove_from_fixed_groups(const placement::node_list& lost) const {
+error cluster_rescue::remove_from_healthy_groups(const placement::node_list& lost) const {
+  const bool shards_follow = directory_->snapshot()->has_members();
   for (const auto& entry : node_->inside().groups->all()) {
-    if (entry->is_shard() || entry->name() == codec::directory_group_name) continue;
-    const auto view = rescue_here(entry->name(), {});
+    if (entry->is_shard() ? shards_follow : entry->name() == codec::directory_group_name) continue;
+    const auto view = rescue_here(entry->exact_name(), {});
     if (!view || view->quorum != quorum_state::present) continue;
     codec::membership_request removal;
     for (const auto id : view->lost) {
@@ -127,7 +128,7 @@ error cluster_rescue::remove_from_fixed_groups(const placement::node_list& lost)
     }
     if (removal.changes.empty()) continue;
     awaited<result> changed;
-    node_->inside().backend->change(entry->name(), removal, directory_rescue_timeout, true,
+    node_->inside().backend->change(entry->exact_name(), removal, directory_rescue_timeout, true,
                                     changed.taker());
     if (const auto done = changed.wait(raft::unexpected(no_response())); !done) return done.error();
   }

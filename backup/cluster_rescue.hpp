@@ -66,7 +66,7 @@ class cluster_rescue {
   [[nodiscard]] rescue_result rescue_here(const std::string& group, std::string plan) const;
   /// What must precede the rescue of other groups than the directory, which lose the nodes `lost`.
   [[nodiscard]] error prepare(const placement::node_list& lost);
-  [[nodiscard]] error remove_from_fixed_groups(const placement::node_list& lost) const;
+  [[nodiscard]] error remove_from_healthy_groups(const placement::node_list& lost) const;
   [[nodiscard]] error try_directory_rescue();
   /// Fails if one of the `recreated` shards is about to start from a state that a resharding built.
   [[nodiscard]] raft::expected<cluster_remains, error> remains(
