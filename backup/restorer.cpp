@@ -30,6 +30,7 @@
 #include "node/node_internals.hpp"
 #include "persistence/durable_file.hpp"
 #include "persistence/sealed_record.hpp"
+#include "persistence/wording.hpp"
 
 namespace troupe::groups {
 
@@ -472,17 +473,34 @@ std::string restorer::check_level(std::uint32_t needed) {
          ". Upgrade every node, then run troupectl finish-upgrade";
 }
 
-std::set<std::string> restorer::finished_apps(const restore_plan& plan) {
-  std::set<std::string> finished;
+raft::expected<std::set<std::string>, std::string> restorer::finished_apps(
+    const restore_plan& plan) {
+  const auto are_restored = [&](const std::vector<std::string>& shards) {
+    return mode() == placement::placement_mode::disabled
+               ? has_restored(shards, plan.origin)
+               : placed_->are_restored(shards, plan.origin);
+  };
   const auto is_unmarked = [this](const std::string& shard) {
     const auto is_needed = marks_->needs_mark(shard);
     return is_needed && !*is_needed;
   };
+  const auto may_have_run = [&](const std::string& shard) {
+    return are_restored({shard}) && is_unmarked(shard);
+  };
+  const auto is_empty = [&](const std::string& shard) {
+    return !are_restored({shard}) && objection_to_data({shard}, plan.origin).code == error_code::ok;
+  };
+  std::set<std::string> finished;
   for (const auto& [app, shards] : apps_to_keep(plan)) {
-    const bool is_restored = mode() == placement::placement_mode::disabled
-                                 ? has_restored(shards, plan.origin)
-                                 : placed_->are_restored(shards, plan.origin);
-    if (is_restored && std::ranges::all_of(shards, is_unmarked)) finished.insert(app);
+    if (are_restored(shards)) {
+      if (std::ranges::all_of(shards, is_unmarked)) finished.insert(app);
+    } else if (std::ranges::any_of(shards, may_have_run) && std::ranges::any_of(shards, is_empty)) {
+      return raft::unexpected("app " + app +
+                              " has lost a shard since this backup was restored, and its shards "
+                              "can only go back together: use " +
+                              persistence::worded("--replace", "restore_options::replace") +
+                              " to discard the data of the others");
+    }
   }
   return finished;
 }
@@ -494,7 +512,11 @@ raft::expected<restore_plan, std::string> restorer::with_number(restore_plan pla
     if (!paused) return raft::unexpected(std::string("the node is stopping"));
     plan.paused = *std::move(paused);
   }
-  if (marks_ && plan.has_records) plan.finished = finished_apps(plan);
+  if (marks_ && plan.has_records) {
+    auto finished = finished_apps(plan);
+    if (!finished) return raft::unexpected(finished.error());
+    plan.finished = *std::move(finished);
+  }
   const auto shards = shards_in(plan);
   if (!marks_ || shards.empty()) return plan;
   const auto highest = marks_->highest(shards);

@@ -171,7 +171,8 @@ class restorer {
   /// Takes those apps out of the plan, and stores it.
   [[nodiscard]] bool check_marked_apps(restore_plan& plan);
   /// See restore_plan::finished.
-  [[nodiscard]] std::set<std::string> finished_apps(const restore_plan& plan);
+  [[nodiscard]] raft::expected<std::set<std::string>, std::string> finished_apps(
+      const restore_plan& plan);
   restore_steps& steps(restore_plan& plan);
   /// Shows and logs why the restore does not advance; empty if it does.
   void wait_for(std::string obstacle);

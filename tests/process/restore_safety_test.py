@@ -240,6 +240,29 @@ class AppTest(unittest.TestCase):
 
 
 class PlacedRepetitionTest(unittest.TestCase):
+    def test_an_app_that_has_lost_one_shard_is_not_restored_in_part(self):
+        old = self.enterContext(ShardedCluster(1, 2))
+        old.start()
+        bank.open_accounts(old.nodes[0])
+        file = f"{old.directory}/backup"
+        old.ctl("backup", "--group", "bank", file)
+        old.kill_all()
+        cluster = self.enterContext(ShardedCluster(3, 2))
+        cluster.start()
+        cluster.enable_placement(replicas=1)
+        cluster.wait_settled()
+        cluster.ctl("restore", file)
+        holders = [each["voters"] for each in cluster.wait_converged()["groups"]
+                   if each["name"].startswith("bank:")]
+        self.assertNotEqual(*holders)
+        cluster.node(holders[0][0]).kill()
+        wait_until(lambda: cluster.try_ctl("rescue", "--yes", "--recreate-empty").returncode == 0,
+                   "a rescue")
+        cluster.wait_ready(cluster.running())
+        done = cluster.try_ctl("restore", file)
+        self.assertEqual(done.returncode, 1, done.stderr)
+        self.assertIn(b"can only go back together", done.stderr)
+
     def test_a_shard_that_was_recreated_empty_is_restored_again(self):
         cluster = self.enterContext(ShardedCluster(5, shards=1))
         cluster.start()

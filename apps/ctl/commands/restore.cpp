@@ -170,6 +170,7 @@ class restore_run {
       std::vector<std::string> found;
       failure last;
       std::size_t untrusted = 0;
+      bool is_repeated = false;
       for (const auto& endpoint : session_.client.endpoints()) {
         const http_request request{"GET", "/health/restore", {}, {}};
         const auto answer = session_.client.ask(endpoint, request);
@@ -186,9 +187,12 @@ class restore_run {
         const bool has_restored =
             (state == "done" || state == "none") && shown.at("backup") == backup;
         found.insert(has_restored ? found.begin() : found.end(), endpoint);
+        is_repeated = is_repeated || (has_restored && !given_.replace);
       }
       const bool all_responded = found.size() + untrusted == session_.client.endpoints().size();
       if (all_responded || cluster_client::clock::now() - begun > session_.client.timeout()) {
+        // Another node would take the restored data for a client's, and advise --replace.
+        if (is_repeated) found.resize(1);
         return {found, false, last};
       }
       std::this_thread::sleep_for(progress_pause);
