@@ -1,5 +1,6 @@
 // feature: what each feature level (group_level.hpp) enables. Code asks for a feature by name and
-// never compares level numbers, so this table is the only place that has them. Independent of how a
+// never compares level numbers, so this table is the only place that has them. A feature up to
+// oldest_live_level is listed only while it decides what stored data means. Independent of how a
 // group's level is raised.
 #pragma once
 
@@ -13,56 +14,28 @@ namespace troupe::codec {
 /// a released value never changes.
 enum class feature : std::uint8_t {
   // ---- the engine -------------------------------------------------------------------------------
-  /// A replica that may have lost entries asks the leader what is committed before it votes.
-  commit_queries = 1,
-  /// Address books carry the storage ID of each member.
-  storage_ids = 1,
-  /// A forwarded write carries its trace to the leader.
-  forwarded_traces = 1,
   /// Log segments are salted, so that a command's bytes cannot pass for a log record.
   salted_segments = 1,
   /// A node whose data directory is a copy catches up before it votes.
   copy_checks = 1,
   /// Sessions expire by the time that has passed, and not by the greatest timestamp.
   measured_session_time = 1,
-  /// Replicas compare hashes of their state through `#content`, without their local records.
-  content_checks = 1,
-  /// A node asks its peers for the address of a node that it cannot reach.
-  address_queries = 1,
-  /// The initial members of a new group are decided by an entry in the anchor group's log.
-  founding_entries = 2,
-  /// Control entries activate and pin processor versions, and skip commands.
-  control_entries = 2,
   /// Each replica keeps a digest of what its entries have written.
   replica_digests = 2,
-  /// The processor's data has a hash of its own, and a replica whose data differs is rebuilt.
-  replica_rebuilds = 2,
-  /// An operator can have a command applied without the handlers that hang in it.
-  set_aside = 4,
-  /// A `compare` entry makes all replicas hash their state at the same index.
-  comparison_entries = 5,
   /// A session can require that its commands are applied in the order of their sequence numbers.
   ordered_sessions = 5,
   /// The exception for reading the value of a failed result names its error.
   named_missing_values = 5,
-  /// A leader announces a commit index with a message that gets no response.
-  commit_notices = 6,
   /// One log entry can hold several commands, each at an index of its own.
   bundles = 7,
-  /// A processor can get cluster time with its commands, and a call at its next deadline.
-  timed_groups = 7,
   /// A session keeps a command's whole outcome, so that a retry gets what the first attempt got.
   exact_retries = 8,
   /// A rescue moves the log index forward, beyond every index that the lost nodes may have used.
   rescue_leaps = 8,
 
   // ---- the cluster ------------------------------------------------------------------------------
-  /// The directory places groups on nodes, and configuration entries carry its generations.
-  placement = 2,
   /// Workers can register apps in the directory.
   worker_apps = 3,
-  /// A restore is numbered, and marks each shard that it restores.
-  restore_marks = 3,
   /// An app's shard count can change, in a running cluster or after a restore.
   resharding = 5,
   /// Groups of a kind are created and removed at run time. Their session IDs differ between groups.
@@ -77,8 +50,6 @@ enum class feature : std::uint8_t {
   kind_layouts = 7,
   /// Many small groups of kinds may be moved at once.
   small_moves = 7,
-  /// Nodes fetch the states of many groups from each other with one request.
-  group_batches = 7,
   /// The directory takes more than 10,000 groups.
   many_groups = 7,
   /// A group rejects commands from a restore's check of its data until its voters are back.
@@ -115,8 +86,6 @@ enum class feature : std::uint8_t {
   private_migrations = 4,
   /// A cron schedule can use what only a crontab accepts, such as "@daily".
   plain_cron = 4,
-  /// The calls of an HTTP batch can be numbered in a lane.
-  call_lanes = 4,
   /// Stored replies carry the reason of an error, and a caller can look up an earlier call's reply.
   call_outcomes = 5,
   /// An actor type can retry a handler that has thrown an exception.
@@ -151,10 +120,6 @@ enum class feature : std::uint8_t {
   type_removal = 5,
   /// A worker can serve only some of its app's types.
   served_types = 5,
-  /// A worker that caches rows can ask which of them have changed.
-  table_changes = 5,
-  /// A worker can check the starts and signals of its workflows before they are accepted.
-  checked_starts = 5,
   /// A worker states what its SDK can replay, and gets no other runs.
   sdk_levels = 7,
 
@@ -197,7 +162,7 @@ enum class feature : std::uint8_t {
   permit_queues = 5,
   /// An attempt keeps its permit until its code has returned, even if its run is terminated.
   held_permits = 5,
-  /// Workers may send the record members of runs.md#from-level-5, such as offers.
+  /// Workers may send the record members of runs.md#attempts-and-repairs, such as offers.
   extended_records = 5,
   /// A cancellation outlasts restarts and overtakes an end, and a finished run can be stopped.
   run_endings = 6,
@@ -222,14 +187,6 @@ enum class feature : std::uint8_t {
   group_permissions = 7,
 
   // ---- Nacos ------------------------------------------------------------------------------------
-  /// Configurations are published and removed with `RELEASE` and `RELEASE_REMOVE`.
-  config_releases = 1,
-  /// Locks have owners, and can be renewed and reentered.
-  owned_locks = 2,
-  /// Several ephemeral instances of a service can have the same address.
-  shared_addresses = 2,
-  /// Deregistrations are ordered, and a node can wait for its peers' ephemeral instances.
-  ordered_sync = 5,
   /// The group itself checks the conditions of a registration, so a node need not catch up first.
   conditional_registrations = 5,
   /// A lock's fencing token is a log index, so that no restore or rescue repeats it.

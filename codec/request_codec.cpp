@@ -98,19 +98,6 @@ raft::expected<std::vector<Element>, decode_error> decode_all(const raft::bytes&
   return decoded;
 }
 
-std::vector<member_address> take_members(cursor& c) {
-  std::vector<member_address> members;
-  const std::uint32_t count = c.array("members", 0, members_max);
-  members.reserve(count);
-  for (std::uint32_t i = 0; i < count && c.ok(); ++i) {
-    c.array("member", 2, 2);
-    member_address& m = members.emplace_back();
-    m.id = raft::node_id{c.number("member.id")};
-    m.address = c.text("member.address", address_bytes_max);
-  }
-  return members;
-}
-
 }  // namespace
 
 void append_request(const request& r, std::string& out) {
@@ -169,10 +156,6 @@ std::string encode_members(const std::vector<member_address>& members) {
     pack_text(p, cut_text(m.address, address_bytes_max));
   }
   return out;
-}
-
-raft::expected<std::vector<member_address>, decode_error> decode_members(std::string_view record) {
-  return decode_whole(record, "members", 1 + 3 * std::size_t{members_max}, take_members);
 }
 
 }  // namespace troupe::codec

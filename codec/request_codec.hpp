@@ -68,7 +68,5 @@ raft::expected<std::vector<request_reply>, decode_error> decode_replies(const ra
 
 /// The answer to request_kind::members.
 std::string encode_members(const std::vector<member_address>& members);
-[[deprecated("use node_status::members")]] raft::expected<std::vector<member_address>, decode_error>
-decode_members(std::string_view record);
 
 }  // namespace troupe::codec

@@ -47,8 +47,6 @@ std::vector<decoder> every_decoder() {
        codec::encode(codec::hello{})},
       {"hello reply", [](const std::string& b) { return refusal_in(codec::decode_hello_reply(b)); },
        codec::encode(codec::hello_reply{})},
-      {"members", [](const std::string& b) { return refusal_in(codec::decode_members(b)); },
-       codec::encode_members({{raft::node_id{1}, "127.0.0.1:7101"}})},
       {"frame header",
        [](const std::string& b) { return refusal_in(codec::decode_frame_header(b)); },
        codec::encode_frame_header(codec::frame_kind::requests, "body")},

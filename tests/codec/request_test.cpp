@@ -126,15 +126,6 @@ TEST_CASE("an error's text is cut to its limit between two characters") {
   CHECK(decoded->front().message == std::string(4'095, 'x'));
 }
 
-TEST_CASE("a list of members survives its encoding") {
-  const std::vector<codec::member_address> members = {{raft::node_id{1}, "127.0.0.1:7101"},
-                                                      {raft::node_id{2}, "node-2.local:7101"}};
-  CHECK(*codec::decode_members(codec::encode_members(members)) == members);
-  CHECK(codec::decode_members(codec::encode_members({}))->empty());
-  CHECK(codec::decode_members(samples::from_hex("91 93 01 a0 a0")).error().what ==
-        "member: 3 elements, must be 2 to 2");
-}
-
 TEST_CASE("a group name is a letter, then letters, digits, underscores or dashes, 1 to 64 bytes") {
   for (const char* name : {"a", "Z", "orders", "a-b_c9", "x0"}) {
     CHECK(codec::is_valid_group_name(name));

@@ -10,7 +10,7 @@ enum class hello_form : std::uint8_t { hello, reply, count };
 
 enum class entry_form : std::uint8_t { entry, configuration, session, count };
 
-enum class request_form : std::uint8_t { requests, replies, members, count };
+enum class request_form : std::uint8_t { requests, replies, count };
 
 enum class membership_form : std::uint8_t { book, change, roster, foundings, peer_report, count };
 

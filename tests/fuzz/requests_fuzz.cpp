@@ -1,4 +1,4 @@
-// What clients ask of a node, its replies, and the list of members in one of them.
+// What clients ask of a node, and its replies.
 #include "codec/request_codec.hpp"
 #include "tests/fuzz/demands.hpp"
 #include "tests/fuzz/forms.hpp"
@@ -18,7 +18,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
             return out;
           });
       break;
-    case fuzz::request_form::replies:
+    default:
       fuzz::demand_form(
           rest, [](std::string_view body) { return codec::decode_replies(fuzz::borrowed(body)); },
           [](const std::vector<codec::request_reply>& all) {
@@ -26,9 +26,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
             for (const auto& r : all) codec::append_reply(r, out);
             return out;
           });
-      break;
-    default:
-      fuzz::demand_form(rest, codec::decode_members, codec::encode_members);
   }
   return 0;
 }

@@ -96,8 +96,6 @@ void write_requests(const seeds& to) {
   to.add("requests", form::requests,
          samples::encoded(samples::sample_request()) + samples::encoded(second));
   to.add("replies", form::replies, samples::encoded(samples::sample_reply()));
-  to.add("members", form::members,
-         codec::encode_members({{node_id{1}, "127.0.0.1:7101"}, {node_id{2}, "h:1"}}));
 }
 
 void write_membership(const seeds& to) {
