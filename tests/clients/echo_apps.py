@@ -96,8 +96,6 @@ def running():
         node = cluster.nodes[0]
         node.program = program("echo_app")
         cluster.start()
-        wait_until(lambda: all(group["level"] >= 3
-                               for group in node.get_json("/admin/v1/groups")["groups"]), "level 3")
         with subprocess.Popen(
                 ["setpriv", "--pdeathsig", "KILL", sys.executable, SOURCE / "echo_worker.py",
                  node.http_address], stdout=subprocess.PIPE, text=True,

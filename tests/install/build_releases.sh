@@ -24,6 +24,17 @@ pack_sdks() {
   )
 }
 
+# pack_tenants SOURCES OUTPUT: a server with a kind, on the release's libraries.
+pack_tenants() {
+  local prefix=$1/prefix flags
+  cmake --install "$1/build/release" --prefix "$prefix"
+  flags=$(PKG_CONFIG_PATH=$(dirname "$(find "$prefix" -name troupe.pc)") \
+    pkg-config --cflags --libs troupe-server-core)
+  # shellcheck disable=SC2086  # a list of flags
+  "${CXX:-g++}" -std=c++20 tests/process/notes_server.cpp -o "$prefix/tenants" $flags
+  env -C "$prefix" python3 -m tarfile -c "$2/kinds-program.tar.xz" tenants
+}
+
 # build_release COMMIT: its folder appears only when it is complete.
 build_release() {
   local sources=$WORK/$1 output=$WORK/packed
@@ -33,7 +44,8 @@ build_release() {
   # A minimal Debian has no xz for tar.
   env -C "$sources/build/release/apps" python3 -m tarfile -c "$output/programs.tar.xz" \
     trouped troupectl
-  [ ! -d "$sources/sdk" ] || pack_sdks "$sources" "$output"
+  pack_tenants "$sources" "$output"
+  pack_sdks "$sources" "$output"
   mv "$output" "$FOLDER/$1"
   rm -rf "$sources"
 }

@@ -3,6 +3,7 @@
 import json
 import unittest
 
+from levels import wait_for_level
 from metrics_test import metric
 from sharded_cluster import ShardedCluster
 from waiting import wait_until
@@ -10,17 +11,12 @@ from waiting import wait_until
 APP = "unruly"
 
 
-def wait_for_level_3(cluster):
-    wait_until(lambda: all(group["level"] >= 3 for node in cluster.nodes
-                           for group in node.get_json("/admin/v1/groups")["groups"]), "level 3")
-
-
 class ActorOperationsTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.cluster = cls.enterClassContext(ShardedCluster(3, server="unruly_app"))
         cls.cluster.start()
-        wait_for_level_3(cls.cluster)
+        wait_for_level(cls.cluster.nodes)
 
     def actor(self, command, key, *more):
         return self.cluster.ctl("actor", command, APP, "worker", key, *more)
@@ -65,8 +61,6 @@ class ActorOperationsTest(unittest.TestCase):
         self.assertEqual(self.app("paused")["items"], [])
 
     def test_a_paused_type_or_app_is_reported_and_continues_when_it_is_resumed(self):
-        wait_until(lambda: all(group["level"] >= 5 for node in self.cluster.nodes
-                               for group in node.get_json("/admin/v1/groups")["groups"]), "level 5")
         self.assertNotEqual(self.cluster.try_ctl("app", "pause", APP, "wroker").returncode, 0)
         for chosen, listed in ((["worker"], "worker"), ([], "all types")):
             self.addCleanup(self.app, "resume", *chosen)

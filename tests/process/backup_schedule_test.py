@@ -12,6 +12,7 @@ import unittest
 from cluster import KV, Cluster
 from ctl import ctl, ctl_json, start_ctl
 from full_disk_test import IN_OWN_NAMESPACE, may_mount
+from levels import wait_for_level
 from metrics_test import metric
 from tls_files import secure
 from waiting import wait_until
@@ -104,7 +105,7 @@ class ScheduleTest(unittest.TestCase):
             saved = ctl_json(self.at, "backup", self.directory, "--keep", "1")["groups"]
             return next(group for group in saved if group["group"] == KV).get("unchanged", False)
 
-        wait_until(lambda: self.node.group(KV)["level"] >= 1, "hashes without cluster records")
+        wait_for_level([self.node])
         for value in ("one", "two"):
             ctl_json(self.at, "kv", "put", "key", value)
             self.assertEqual([is_unchanged(), is_unchanged()], [False, True])

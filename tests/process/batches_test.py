@@ -183,13 +183,6 @@ class BatchesTest(unittest.TestCase):
                          [200, 403, 200, 403, 200])
         self.assertEqual((self.stock("a"), self.stock("b")), (3, 0))
 
-    def test_lanes_are_not_offered_while_older_nodes_may_join(self):
-        self.start(["--level-max", "3"])
-        self.wait_for_app()
-        self.assertEqual(self.statuses(restock("a", lane="l", sequence=1, positions=[1]),
-                                       restock("a", idempotency_key="k")), [501, 200])
-        self.assertEqual(self.stock("a"), 1)
-
 
 if __name__ == "__main__":
     unittest.main()

@@ -36,7 +36,9 @@ SHARE, SHARES = map(int, os.environ.get("TROUPE_PORTS_SHARE", "0/1").split("/"))
 LOOPBACK = "127.0.0.1"
 # For tests that place leaders: other nodes take their share of groups 10 s after their start.
 TAKES_NO_SHARE = ("--election-priority", "3")
-_taken = set()
+# The nodes of stored_data_test.py have their addresses in their data.
+RECORDED_PORTS = range(24100, 24130)
+_taken = set(RECORDED_PORTS)
 
 
 def is_free(port):
@@ -129,6 +131,11 @@ class Node:
     def lose_data(self):
         """As when the disk is replaced; the node must not run."""
         shutil.rmtree(self.data)
+
+    def lose_unflushed_state(self):
+        """As when the power fails: the node must apply those entries again. It must not run."""
+        for write_ahead_log in (self.data / "state").glob("*.log"):
+            write_ahead_log.write_bytes(b"")
 
     def client(self, timeout_s=PATIENCE_S):
         return Client(self.http_port, timeout_s, self.http_host, self.tls)

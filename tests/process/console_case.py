@@ -19,15 +19,15 @@ WIDE = (1280, 860)
 PHONE = (390, 844)
 WEB = pathlib.Path(__file__).resolve().parents[2] / "web"
 TEXT = re.compile(r'^  "?([\w.]+)"?: "(.*)",$', re.MULTILINE)
-# Until the page is reloaded, the given nodes report their activity as an older release does.
-OLDER_NODES = """
-const older = arguments[0];
+# Until the page is reloaded, the activity of the given nodes has no replica.
+NO_REPLICA_REPORTS = """
+const ids = arguments[0];
 const fetchFromNode = window.fetch;
 window.fetch = async (target, ...more) => {
   const response = await fetchFromNode(target, ...more);
   if (!/admin.v1.activity/.test(target)) return response;
   const activity = await response.json();
-  for (const node of activity.nodes) if (older.includes(node.id)) delete node.replica;
+  for (const node of activity.nodes) if (ids.includes(node.id)) delete node.replica;
   return Response.json(activity);
 };
 """

@@ -6,8 +6,8 @@ import unittest
 
 from browser import Browser
 from cluster import KV, TAKES_NO_SHARE, Cluster, Node
-from console_case import OLDER_NODES, PHONE, WIDE, ConsoleCase, label
-from resharding_test import wait_for_level_5
+from console_case import NO_REPLICA_REPORTS, PHONE, WIDE, ConsoleCase, label
+from levels import wait_for_level
 from waiting import wait_until
 
 ELECTION_TIMEOUT_MS = 1000
@@ -47,7 +47,7 @@ class ConsoleFailoverTest(ConsoleCase):
             3, [*TAKES_NO_SHARE, "--election-timeout-ms", str(ELECTION_TIMEOUT_MS), *flags]))
         self.addCleanup(self.browser.open, "about:blank")
         self.cluster.start()
-        wait_for_level_5(self.cluster)  # the entry that raises the level wakes a group
+        wait_for_level(self.cluster.nodes)  # the entry that raises the level wakes a group
         leader = self.cluster.leader_of(KV)
         self.node, other = (node for node in self.cluster.nodes if node is not leader)
         self.go(f"group/{KV}")
@@ -147,13 +147,13 @@ class ConsoleFailoverTest(ConsoleCase):
         self.wait_members({old: FOLLOWS, new: LEADS, follower: FOLLOWS})
         self.assertIn(shown, self.rows("leaderChanges"))
 
-    def test_a_failed_follower_is_shown_in_an_idle_group_and_under_an_older_leader(self) -> None:
+    def test_a_failed_follower_is_shown_in_an_idle_group_and_without_a_report(self) -> None:
         leader, follower, other = self.begin()
         wait_until(self.is_quiesced, "an idle group")
         other.pause()
         self.wait_members({leader: LEADS, follower: FOLLOWS, other: IS_DOWN})
 
-        self.browser.run(OLDER_NODES, [leader.id])
+        self.browser.run(NO_REPLICA_REPORTS, [leader.id])
         self.browser.wait_text("main",
                                label("group.viewNoReport", source=follower.id, id=leader.id))
         self.wait_members({leader: LEADS, other: IS_DOWN,

@@ -2,10 +2,9 @@
 
 import json
 
-from actor_operations_test import wait_for_level_3
 from console_actors_test import AUTH
 from console_case import PHONE, WIDE, ConsoleCase, label
-from resharding_test import wait_for_level_5
+from levels import wait_for_level
 from waiting import wait_until
 
 ADMIN = "/admin/v1/apps/unruly"
@@ -16,7 +15,7 @@ class ConsoleOperationsTest(ConsoleCase):
 
     def setUp(self):
         super().setUp()
-        wait_for_level_3(self.cluster)
+        wait_for_level(self.cluster.nodes)
         self.browser.resize(*WIDE)
 
     def call(self, key, message, **fields):
@@ -53,7 +52,7 @@ class ConsoleOperationsTest(ConsoleCase):
 
     def test_an_app_is_paused_and_resumed_apart_from_its_types(self):
         browser = self.browser
-        wait_for_level_5(self.cluster)
+        wait_for_level(self.cluster.nodes)
 
         def paused_types():
             [app] = self.node.get_json("/admin/v1/apps")["apps"]

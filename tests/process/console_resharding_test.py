@@ -6,7 +6,8 @@ import unittest
 import bank
 from browser import Browser
 from console_case import PHONE, WIDE, ConsoleCase, label
-from resharding_test import RESHARDING, progress, wait_for_level_5
+from levels import wait_for_level
+from resharding_test import RESHARDING, progress
 from sharded_cluster import ShardedCluster
 from waiting import wait_until
 
@@ -22,7 +23,7 @@ class ConsoleReshardingTest(ConsoleCase):
 
     def test_a_resharding_is_shown_as_progress_until_it_ends(self) -> None:
         browser, last = self.browser, self.cluster.nodes[-1]
-        wait_for_level_5(self.cluster)
+        wait_for_level(self.cluster.nodes)
         bank.open_accounts(self.node)
         os.mkfifo(last.data / "new-shards")  # blocks the node's first step
         self.ask("POST", RESHARDING + "?shards=4", "")

@@ -4,7 +4,7 @@ import signal
 import unittest
 
 from browser import Browser
-from console_case import OLDER_NODES, PHONE, WIDE, ConsoleCase, label
+from console_case import NO_REPLICA_REPORTS, PHONE, WIDE, ConsoleCase, label
 from sharded_cluster import ShardedCluster
 
 # A stopped node must not be marked down before it is given a replica.
@@ -44,7 +44,7 @@ class ConsoleShardsTest(ConsoleCase):
         new = cluster.join(zone="a")
         self.go("group/bank:5", new)
         browser.wait_text("main table", label("member.following"))
-        browser.run(OLDER_NODES, [1, 2, 3])
+        browser.run(NO_REPLICA_REPORTS, [1, 2, 3])
         browser.wait_text("main", label("group.elsewhere"))
         browser.click("main td a", label("node", id=2))
         browser.wait_text("main", label("group.committed"))

@@ -7,6 +7,7 @@ import re
 import console_actors_test as actors
 import run_requests_test
 from console_case import PHONE, label
+from levels import NEWEST_LEVEL
 from scripted_worker import ScriptedWorker
 from waiting import wait_until
 
@@ -22,10 +23,9 @@ def failure(error):
 
 class StepsCase(actors.ActorsCase):
     server = None
-    level = 8
 
     def deploy(self, app):
-        wait_until(lambda: all(group["level"] == self.level for group in
+        wait_until(lambda: all(group["level"] == NEWEST_LEVEL for group in
                                json.loads(self.ask("GET", "/admin/v1/groups"))["groups"]), "level")
         described = copy.deepcopy(run_requests_test.APP)
         described["structs"]["Status"]["result"] = {"type": {"optional": "time_ms"}}
@@ -115,16 +115,6 @@ class ConsoleStepsTest(StepsCase):
         self.assertEqual(json.loads(browser.text("#input")), fields)
         self.assertEqual(browser.text("#result"), str(ms))
         self.assertIn(json.dumps(tagged), browser.text(".steps"))
-
-
-class ConsoleStepsLevelTest(StepsCase):
-    level = 4
-    flags = ("--level-max", "4")
-
-    def test_retry_now_is_not_offered_below_level_5(self):
-        self.deploy("shop")
-        self.start("a", *BEGUN, failure("down"))
-        self.check_failure_without_button()
 
 
 class ConsoleStepsRightsTest(StepsCase):

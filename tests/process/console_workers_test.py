@@ -5,9 +5,10 @@ import json
 import re
 import urllib.parse
 
-from actor_operations_test import wait_for_level_3
+import run_requests_test
 from console_actors_test import MARKUP, ActorsCase
 from console_case import PHONE, label
+from levels import wait_for_level
 from minimal_worker import described
 from scripted_worker import ScriptedWorker
 from waiting import wait_until
@@ -17,7 +18,7 @@ class ConsoleWorkersTest(ActorsCase):
     server = None
 
     def register(self, app, name, body):
-        wait_for_level_3(self.cluster)
+        wait_for_level(self.cluster.nodes)
         return ScriptedWorker(self.node, app, name, body)
 
     def test_an_app_shows_its_backlog_workers_and_turns(self):
@@ -128,8 +129,6 @@ class ConsoleWorkersTest(ActorsCase):
 
     def test_the_times_in_rows_responses_and_events_are_shown_as_times(self):
         browser = self.browser
-        wait_until(lambda: all(group["level"] >= 4 for group in
-                               self.node.get_json("/admin/v1/groups")["groups"]), "level 4")
         visit = {"struct": "Visit"}
         tables = {"counts": {"value": "int64"}, "seen": {"value": "time_ms"},
                   "visits": {"value": visit}}
@@ -181,11 +180,11 @@ class ConsoleWorkersTest(ActorsCase):
             self.browser.wait_text(".result .notice", "too short")
 
     def test_only_the_step_types_of_workflows_are_hidden(self):
-        fields = {"phase": {"type": "string"}, "version": {"type": "uint32"}}
         step = {"handlers": {"run": {"kind": "internal"}}}
-        self.register("trips", "w", {"actors": {
-            "trip": {"is_workflow": True, "fields": fields, "indexes": ["phase"]},
-            "trip_step": step, "dance_step": step, "troupe_limit": step}})
+        app = run_requests_test.APP
+        self.register("trips", "w", app | {"actors": {
+            "trip": app["actors"]["order"], "trip_step": step, "dance_step": step,
+            "troupe_limit": step}})
         self.go("app/trips")
         self.browser.wait_text("main", label("workflows"))
         self.assertEqual(self.browser.text("select[name=type]").split(), ["dance_step", "trip"])

@@ -7,6 +7,7 @@ import urllib.parse
 import console_actors_test as actors
 import run_requests_test
 from console_case import PHONE, label
+from levels import wait_for_level
 from scripted_worker import ScriptedWorker
 from waiting import wait_until
 
@@ -40,8 +41,7 @@ class WorkflowsCase(actors.ActorsCase):
 class ConsoleLiveRunTest(actors.ActorsCase):
     def test_a_run_shows_its_progress_and_stacks_and_a_list_only_the_first_line(self):
         browser = self.browser
-        wait_until(lambda: all(group["level"] >= 5 for group in
-                               self.node.get_json("/admin/v1/groups")["groups"]), "level 5")
+        wait_for_level([self.node])
         described = copy.deepcopy(run_requests_test.APP)
         for name in ("Status", "Event"):
             described["structs"][name]["progress"] = {"type": {"optional": "string"}}

@@ -6,6 +6,7 @@ import unittest
 from cluster import KV, Cluster
 from ctl import ctl
 from http_client import kv_target
+from levels import wait_for_level
 from waiting import PATIENCE_S, wait_until
 
 WRITES = 50
@@ -25,12 +26,6 @@ def shown(node):
     return len(page["items"])
 
 
-def wait_for_level(node):
-    wait_until(lambda: all(group["level"] >= 1
-                           for group in node.get_json("/admin/v1/groups")["groups"]),
-               "the level at which a restarted replica checks for lost entries")
-
-
 def wait_for_line(node, text):
     wait_until(lambda: text in node.log.read_text(), f"'{text}' in the log of node {node.id}")
 
@@ -42,7 +37,7 @@ def roll_back(node):
 
 def start_copy(cluster, original):
     """Starts a second process on a copy of the node's data, at another address."""
-    wait_for_level(original)
+    wait_for_level([original])
     original.terminate()
     copy = cluster.add_node()
     shutil.copytree(original.data, copy.data)
@@ -60,7 +55,7 @@ class CopiesTest(unittest.TestCase):
         with Cluster() as cluster:
             cluster.start()
             first, second, third = cluster.nodes
-            wait_until(lambda: third.group(KV)["level"] >= 2, "the level that this needs")
+            wait_for_level([third])
             put(first, 0, 1)
             third.terminate()
             copy = cluster.directory + "/copy"
@@ -146,8 +141,7 @@ class DetectedCopiesTest(unittest.TestCase):
         if (cluster.nodes[0].data / "origin").read_text().startswith("\n"):
             self.skipTest("this file system keeps no creation times")
         put(cluster.nodes[0], 0, 1)
-        for node in cluster.nodes:
-            wait_for_level(node)
+        wait_for_level(cluster.nodes)
         cluster.kill_all()
         for node in cluster.nodes:
             shutil.copytree(node.data, f"{node.data}-copy")
@@ -258,22 +252,6 @@ class DetectedCopiesTest(unittest.TestCase):
             for node in cluster.nodes:
                 wait_for_line(node, "no longer marked as a copy")
                 self.assertEqual(shown(node), 1 + WRITES)
-
-    def test_a_moved_directory_is_cleared_while_other_nodes_hold_the_cluster_at_level_1(self):
-        cluster = self.enterContext(Cluster(3, ["--level-max", "1"]))
-        node = cluster.nodes[0]
-        node.flags = []
-        cluster.start()
-        wait_for_level(node)
-        node.terminate()
-        node.data = shutil.copytree(node.data, node.data.with_suffix(".moved"))
-        node.start()
-        wait_for_line(node, "no longer marked as a copy")
-        node.terminate()
-        node.log.unlink()
-        node.start()
-        cluster.wait_ready()
-        self.assertNotIn("is a copy", node.log.read_text())
 
 
 if __name__ == "__main__":

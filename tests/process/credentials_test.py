@@ -124,10 +124,6 @@ class TokensTest(unittest.TestCase):
         tokens["new"] = self.log_in("ann", b"one")
         self.assert_working(tokens, "new")
 
-    def test_service_tokens_need_level_4(self):
-        self.start(flags=("--level-max", "3"))
-        self.assertIn("finish-upgrade", self.administer("token", "create", "nacos", "a", code=1))
-
     def test_a_node_that_waits_to_be_added_sends_clients_to_another(self):
         self.start()
         token = self.administer("token", "create", "nacos", "a")

@@ -239,8 +239,8 @@ class CtlPlacementTest(unittest.TestCase):
         shown = ctl(node.http_address, "--token", admin, "placement", "show")
         self.assertIn(b"placement is disabled", shown.stdout)
 
-    def test_can_stop_works_without_a_directory(self):
-        cluster = self.enterContext(Cluster(3, ["--level-max", "1"]))
+    def test_can_stop_works_without_placement(self):
+        cluster = self.enterContext(Cluster(3))
         cluster.start()
 
         def can_stop(node_id):

@@ -8,7 +8,7 @@ import unittest
 
 from cluster import LOOPBACK, Cluster
 from ctl import ctl
-from programs import released_servers
+from programs import PREVIOUS_RELEASE, released_program
 
 Page = tuple[int, dict[str, str], str]
 HTML = {"Content-Type": "text/html", "ETag": '"1"', "Location": "/elsewhere"}
@@ -85,7 +85,7 @@ class ProxyTest(unittest.TestCase):
                     self.assertEqual((done.returncode, done.stdout), (0, b"value"))
 
     def test_a_node_is_recognized_without_its_server_header(self) -> None:
-        for server in (None, *released_servers(self, "d95155a9")):
+        for server in (None, released_program(self, PREVIOUS_RELEASE)):
             proxy = self.start(server)
             for command, code in (
                     ("kv put a b", 0), ("kv get a", 0), ("kv put a b --if-version 999", 1),

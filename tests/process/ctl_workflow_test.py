@@ -5,10 +5,10 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta, timezone
 
-from actor_operations_test import wait_for_level_3
 from actor_routes_test import AUTH
 from cluster import Cluster
 from ctl import ctl
+from levels import wait_for_level
 from metrics_test import scraped
 from programs import program
 from sharded_cluster import ShardedCluster
@@ -31,7 +31,7 @@ class WorkflowCommandsTest(unittest.TestCase):
     def setUpClass(cls):
         cls.cluster = cls.enterClassContext(ShardedCluster(3, server="sample_app"))
         cls.cluster.start()
-        wait_for_level_3(cls.cluster)
+        wait_for_level(cls.cluster.nodes)
 
     def workflow(self, command, *more):
         return self.cluster.ctl("workflow", command, APP, "shipment", *more)
@@ -48,8 +48,6 @@ class WorkflowCommandsTest(unittest.TestCase):
         return [finding["kind"] for finding in verdict["findings"]]
 
     def test_a_stuck_run_is_a_finding_until_it_is_resumed(self):
-        wait_until(lambda: all(group["level"] >= 5 for node in self.cluster.nodes
-                               for group in node.get_json("/admin/v1/groups")["groups"]), "level 5")
         self.workflow("start", "a/1", json.dumps({"item": "lamp", "fault": "timeout"}))
         self.wait_shown("a/1", "waiting for: signal approve")
         self.assertIn("sent signal approve; shipment/a/1 is ",

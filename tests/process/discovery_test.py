@@ -2,7 +2,6 @@
 
 import json
 import os
-import pathlib
 import select
 import socket
 import unittest
@@ -13,12 +12,10 @@ from cluster import KV, Cluster
 from ctl import ctl
 from fake_node import FakeNode
 from port_forward import port_forward
-from programs import released_servers
 from tls_files import secure
 from waiting import wait_until
 
 ADDRESSES = "/nacos/v1/core/cluster/simple/nodes"
-OLD_LEVEL = ("--level-max", "6")
 
 
 def await_announcements(cluster):
@@ -28,48 +25,32 @@ def await_announcements(cluster):
 
 
 class DiscoveryTest(unittest.TestCase):
-    def back_up(self, cluster, endpoints, *options, **how):
-        """With OLD_LEVEL, a backup fails unless it reaches every group's leader."""
-        return ctl(endpoints, *options, "backup", pathlib.Path(cluster.directory) / "series",
-                   "--keep", "1", "--group", KV, **how)
+    """`erase` fails unless it reaches every node."""
 
-    def begin(self, size=3, server=None, flags=()):
-        cluster = self.enterContext(Cluster(size, flags))
-        for node in cluster.nodes:
-            node.program = server
+    def begin(self, size=3):
+        cluster = self.enterContext(Cluster(size))
         cluster.start()
         await_announcements(cluster)
         return cluster
 
-    def follower_in(self, cluster):
-        leader = cluster.leader_of(KV)
-        return next(node for node in cluster.nodes if node is not leader)
-
-    def test_a_backup_finds_the_leader_also_of_the_previous_release(self):
-        for server in (None, *released_servers(self, "642b8d90")):
-            cluster = self.begin(server=server, flags=() if server else OLD_LEVEL)
-            done = self.back_up(cluster, self.follower_in(cluster).http_address)
-            self.assertEqual(done.returncode, 0, done.stderr)
-            cluster.kill_all()
-
     @mock.patch.dict(os.environ, TROUPE_PASSWORD="open sesame")
-    def test_a_backup_finds_the_leader_with_tls_and_accounts(self):
-        cluster = self.enterContext(
-            Cluster(3, (*AUTH, "--auth-token-key", "abcd" * 16, *OLD_LEVEL)))
+    def test_all_nodes_are_found_with_tls_and_accounts(self):
+        cluster = self.enterContext(Cluster(3, (*AUTH, "--auth-token-key", "abcd" * 16)))
         trust = ("--tls-authority", secure(cluster).file)
         cluster.start()
         self.assertEqual(ctl(cluster.endpoints(), *trust, "user", "first-admin").returncode, 0)
         token = ctl(cluster.endpoints(), *trust, "login", "nacos").stdout.strip()
         for node in cluster.nodes:
-            wait_until(lambda: self.back_up(cluster, node.http_address, *trust, "--token", token,
-                                            timeout="2").returncode == 0, "a backup")
+            wait_until(lambda: ctl(node.http_address, *trust, "--token", token,
+                                   "erase").returncode == 0, "an erasure")
 
     def test_behind_port_forwards_only_the_given_endpoints_are_used(self):
-        cluster = self.begin(flags=OLD_LEVEL)
-        forwards = {node: self.enterContext(port_forward(node)) for node in cluster.nodes}
-        done = self.back_up(cluster, forwards[self.follower_in(cluster)], timeout="1")
-        self.assertIn(b"no endpoint is its leader", done.stderr)
-        done = self.back_up(cluster, ",".join(forwards.values()))
+        cluster = self.begin()
+        forwards = [self.enterContext(port_forward(node)) for node in cluster.nodes]
+        done = ctl(forwards[0], "erase", timeout="1")
+        self.assertEqual(done.returncode, 3, done.stderr)
+        self.assertIn(b"incomplete: node 2", done.stderr)
+        done = ctl(",".join(forwards), "erase")
         self.assertEqual(done.returncode, 0, done.stderr)
 
     def test_a_rescue_finds_all_survivors_and_names_the_nodes_that_it_gives_up(self):

@@ -11,6 +11,7 @@ import unittest
 from cluster import Cluster, Node
 from ctl import ctl
 from faulty_cluster import call, configure, problem, read
+from levels import wait_for_level
 from operator_cluster import addresses, has_identity, reasons
 from processor_crash_test import all_suspended, supervise
 from programs import program
@@ -186,7 +187,7 @@ class DoctorAdviceTest(unittest.TestCase):
 
     def test_a_processor_diverges_then_crashes_and_then_is_removed(self):
         nodes = self.begin(3, prepare=configure)
-        wait_until(lambda: all(node.group("faulty")["level"] >= 2 for node in nodes), "level 2")
+        wait_for_level(nodes)
         call(nodes[0], "clock")
         self.run_command(self.advice("no_majority: group faulty on nodes 1, 2, 3"))
         wait_until(lambda: all(read(node) for node in nodes), "rebuilt replicas")

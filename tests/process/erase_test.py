@@ -7,9 +7,10 @@ import re
 import shutil
 import unittest
 
-from cluster import Cluster, Node
+from cluster import Cluster
 from ctl import ctl, ctl_json
 from full_disk_test import IN_OWN_NAMESPACE, MOUNT, ballast_of, may_mount
+from levels import wait_for_level
 from programs import ROOT
 from waiting import wait_until
 from worker_operations_test import ManualWorker, call, final
@@ -26,11 +27,6 @@ def files_with_marker(folder: pathlib.Path) -> list[pathlib.Path]:
     return found
 
 
-def wait_for_level_5(node: Node) -> None:
-    wait_until(lambda: all(group["level"] >= 5 for group in
-                           node.get_json("/admin/v1/groups")["groups"]), "level 5")
-
-
 def listed_files() -> set[str]:
     """The names in a data directory that the specification has examined for users' values."""
     page = (ROOT / "docs/specification/erasure.md").read_text()
@@ -43,7 +39,7 @@ class EraseTest(unittest.TestCase):
         self.cluster.start()
         self.first, _, self.last = self.cluster.nodes
         self.at = self.first.http_address
-        wait_for_level_5(self.first)
+        wait_for_level([self.first])
 
     def assert_incomplete(self, code: int, why: str) -> None:
         done = ctl(self.at, "erase", "--wait", "5s")
@@ -59,7 +55,7 @@ class EraseTest(unittest.TestCase):
 
     def test_a_deleted_actor_and_key_are_erased_also_on_a_node_that_was_down(self) -> None:
         worker = ManualWorker(self.first, "crm", shards=2)
-        wait_for_level_5(self.first)
+        wait_for_level([self.first])
         queued = {"Prefer": "respond-async", "Idempotency-Key": "1"}
         self.assertEqual(call(self.first, "crm", f"{MARKER}/add", {"by": 1}, queued).status, 202)
         worker.finish(worker.take(), {"do": "publish", "event": 1})
@@ -84,7 +80,7 @@ class EraseTest(unittest.TestCase):
         queued = {"Prefer": "respond-async", "Idempotency-Key": "1"}
         for app in "crm", "mail":
             worker = ManualWorker(self.first, app, shards=1)
-            wait_for_level_5(self.first)
+            wait_for_level([self.first])
             self.assertEqual(call(self.first, app, f"{MARKER}/add", {"by": 1}, queued).status, 202)
             worker.finish(worker.take(), {"do": "publish", "event": 1})
         ctl_json(self.at, "app", "reshard", "crm", "2")
@@ -119,7 +115,7 @@ class SmallDiskTest(unittest.TestCase):
         node, = cluster.nodes
         node.prefix = [*IN_OWN_NAMESPACE, "sh", "-c", MOUNT, str(node.data), *node.prefix]
         cluster.start()
-        wait_for_level_5(node)
+        wait_for_level([node])
         for number in range(32):
             put = ctl(node.http_address, "kv", "put", str(number), "-", stdin=os.urandom(500_000))
             self.assertEqual(put.returncode, 0, put.stderr)

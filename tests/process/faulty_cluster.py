@@ -5,6 +5,7 @@ import unittest
 from cluster import KV, TAKES_NO_SHARE, Cluster
 from ctl import ctl
 from http_client import kv_target
+from levels import wait_for_level
 from programs import program
 from waiting import wait_until
 
@@ -42,14 +43,13 @@ def problem(node, kind, group=GROUP):
 
 
 class FaultyCase(unittest.TestCase):
-    def start(self, *flags, faulty=(1, 2, 3), level=8, **settings):
+    def start(self, *flags, faulty=(1, 2, 3), **settings):
         """Nodes that are not in `faulty` treat every mistake as an ordinary command."""
         self.cluster = self.enterContext(Cluster(3, [*TAKES_NO_SHARE, "--threads", "1", *flags]))
         for node in self.cluster.nodes:
             configure(node, **settings, **({} if node.id in faulty else {"HEALTHY": 1}))
         self.cluster.start()
-        self.wait_all(lambda node: all(group["level"] == level for group in
-                                       node.get_json("/admin/v1/groups")["groups"]), "the level")
+        wait_for_level(self.cluster.nodes)
         return self.cluster.nodes
 
     def wait_all(self, holds, what):

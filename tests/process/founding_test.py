@@ -6,7 +6,7 @@ import unittest
 from cluster import KV, Cluster
 from ctl import ctl
 from http_client import kv_target
-from programs import released_servers
+from programs import PREVIOUS_RELEASE, released_program
 from waiting import wait_until
 
 
@@ -112,7 +112,7 @@ class FoundingTest(unittest.TestCase):
                 self.assertNotIn("--begin-incomplete", node.log.read_text())
 
     def test_nodes_that_were_founded_separately_keep_their_own_data(self):
-        with Cluster(2, ["--level-max", "0"]) as cluster:
+        with Cluster(2) as cluster:
             both = cluster.nodes[0].members
             for node in cluster.nodes:
                 node.members = f"{node.id}={node.peer_address}"
@@ -152,15 +152,15 @@ class FoundingTest(unittest.TestCase):
             self.assertFalse(original.is_ready())
             cluster.wait_ready([second])
 
-    def test_nodes_of_a_release_and_of_this_version_found_a_cluster_together(self):
-        for server in released_servers(self, "f076c61"):
-            for released in (1, 2):
-                with self.subTest(released=released), Cluster() as cluster:
-                    for node in cluster.nodes[:released]:
-                        node.program = server
-                    cluster.start()
-                    put(cluster.nodes[2])
-                    self.assertEqual(get(cluster.nodes[0]), b"kept")
+    def test_nodes_of_the_previous_release_and_of_this_version_found_a_cluster_together(self):
+        server = released_program(self, PREVIOUS_RELEASE)
+        for released in (1, 2):
+            with self.subTest(released=released), Cluster() as cluster:
+                for node in cluster.nodes[:released]:
+                    node.program = server
+                cluster.start()
+                put(cluster.nodes[2])
+                self.assertEqual(get(cluster.nodes[0]), b"kept")
 
 
 if __name__ == "__main__":

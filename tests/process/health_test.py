@@ -6,7 +6,7 @@ import unittest
 
 from cluster import Cluster
 from ctl import ctl, start_ctl
-from programs import released_servers
+from programs import PREVIOUS_RELEASE, released_program
 from sharded_cluster import ShardedCluster
 from waiting import PATIENCE_S, wait_until
 
@@ -100,25 +100,25 @@ class HealthTest(unittest.TestCase):
         cluster.wait_converged(lambda shown: all(group["voters"] == [1, 2, 3]
                                                  for group in shown["groups"]))
 
-    def test_nodes_of_an_older_release_are_examined_from_one_endpoint(self):
-        for release in released_servers(self):
-            with self.subTest(release), Cluster(3) as cluster:
-                new, *older = cluster.nodes
-                for node in older:
-                    node.program = release
-                cluster.start()
-                # A release that has today's version number differs only in its commit.
-                self.assertTrue({"version", "commit"} & wait_until(lambda: kinds(new), "findings"))
-                for asked in (new, older[0]):
-                    wait_until(lambda at=asked: doctor(at)["examined"] == 3, "all nodes")
-                    seen = doctor(asked)
-                    self.assertIn("version", [each["topic"]
-                                              for each in seen["findings"] + seen["notices"]])
-                    done = ctl(asked.http_address, "node", "can-stop", "--wait", "20s")
-                    self.assertEqual(done.returncode, 0, done.stdout)
-                new.kill()
-                wait_until(lambda at=older[0].http_address:
-                           ctl(at, "node", "can-stop", "3").returncode == 1, "the refusal")
+    def test_nodes_of_the_previous_release_are_examined_from_one_endpoint(self):
+        release = released_program(self, PREVIOUS_RELEASE)
+        with Cluster(3) as cluster:
+            new, *older = cluster.nodes
+            for node in older:
+                node.program = release
+            cluster.start()
+            # A release that has today's version number differs only in its commit.
+            self.assertTrue({"version", "commit"} & wait_until(lambda: kinds(new), "findings"))
+            for asked in (new, older[0]):
+                wait_until(lambda at=asked: doctor(at)["examined"] == 3, "all nodes")
+                seen = doctor(asked)
+                self.assertIn("version", [each["topic"]
+                                          for each in seen["findings"] + seen["notices"]])
+                done = ctl(asked.http_address, "node", "can-stop", "--wait", "20s")
+                self.assertEqual(done.returncode, 0, done.stdout)
+            new.kill()
+            wait_until(lambda at=older[0].http_address:
+                       ctl(at, "node", "can-stop", "3").returncode == 1, "the refusal")
 
 
 if __name__ == "__main__":

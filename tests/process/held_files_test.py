@@ -80,7 +80,7 @@ def has_deleted(gate, folder):
 
 
 class NeverExports(FakeNode):
-    """Passes requests on to a node, but like an older release has no export ready."""
+    """Passes requests on to a node, but never has an export ready."""
 
     def __init__(self, node):
         super().__init__([])

@@ -16,7 +16,7 @@ LARGE = 4 << 20  # the largest value
 SENDERS = 100
 CLIENTS_MAX = 40
 # The hello of a native client; see docs/specification/wire-format.md.
-HELLO = bytes.fromhex("54720101000000089a81207f67252f149702a0000000a000")
+HELLO = bytes.fromhex("547201010000000bbab41982cec6cfaf9a03a0000000a000080000")
 SLOTS_FULL = re.compile(r"limit of \d+ native clients is reached")
 
 

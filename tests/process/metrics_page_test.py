@@ -8,8 +8,8 @@ import re
 import sys
 import unittest
 
-from actor_operations_test import wait_for_level_3
 from cluster import Cluster
+from levels import wait_for_level
 from metrics_test import FAMILY, scraped
 from programs import ROOT, program
 from tls_files import secure
@@ -69,7 +69,7 @@ def scrape_all() -> str:
         node = cluster.nodes[0]
         secure(cluster)
         cluster.start()
-        wait_for_level_3(cluster)
+        wait_for_level(cluster.nodes)
         register(node, "counters")
         try:
             wait_until(lambda: not without_series(with_app + scraped(node)), "series", poll_s=0.2)

@@ -9,9 +9,9 @@ import json
 import re
 import unittest
 
-from actor_operations_test import wait_for_level_3
 from app_metrics_test import app_series
 from cluster import TAKES_NO_SHARE, Cluster
+from levels import wait_for_level
 from metrics_test import ALERTS, DEPLOY, dashboard_expressions
 from minimal_worker import described
 from prometheus import Prometheus
@@ -111,7 +111,7 @@ class SeveralClustersTest(unittest.TestCase):
         busy, quiet = (cls.enterClassContext(Cluster(size, TAKES_NO_SHARE)) for size in (2, 1))
         for cluster, demands in ((busy, {"shop": 7, "idle": 0}), (quiet, {"shop": 2})):
             cluster.start()
-            wait_for_level_3(cluster)
+            wait_for_level(cluster.nodes)
             for app, actors in demands.items():
                 add_demand(cluster, app, actors)
         first, second, single = *busy.nodes, *quiet.nodes

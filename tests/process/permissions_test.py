@@ -302,14 +302,5 @@ class EndUsersTest(PermissionsCase):
         self.assertEqual(self.send(token("bob"), "POST", f"{SHOP}/stock/nut/show").json(), 6)
 
 
-class BelowLevel4Test(PermissionsCase):
-    FLAGS = [*AUTH, "--level-max", "3"]
-
-    def test_nothing_is_granted_or_issued_that_older_nodes_would_reject(self):
-        self.assertIn("feature level 4",
-                      self.ctl("permission", "grant", "a", "@actor:*:*", "watch", fails=True))
-        self.assertIn("feature level 4", self.issue(self.admin, "shop", "r", status=422))
-
-
 if __name__ == "__main__":
     unittest.main()

@@ -2,6 +2,7 @@
 
 from cluster import Cluster
 from faulty_cluster import GROUP, FaultyCase, call, configure, problem, read
+from levels import wait_for_level
 from waiting import wait_until
 
 
@@ -53,7 +54,7 @@ class Crashes(FaultyCase):
             node, = cluster.nodes
             configure(node)
             cluster.start()
-            wait_until(lambda: node.group(GROUP)["level"] >= 2, "level 2")
+            wait_for_level([node])
             call(node, "abort")
             supervise([node], all_suspended([node]), "suspended")
             at = problem(node, "suspended")
@@ -110,18 +111,4 @@ class Crashes(FaultyCase):
         self.reject(follower, "group", "skip", GROUP, "--index", at["index"], "--term", at["term"])
         self.skip(follower, follower, "--force")
         one.start()
-        self.wait_healthy("0")
-
-    def test_a_cluster_that_crashed_at_level_1_can_skip_after_moving_to_level_2(self):
-        nodes = self.start("--level-max", "1", level=1)
-        call(nodes[0], "segfault", timeout_ms=1000)
-        supervise(nodes, all_suspended(nodes), "all suspended")
-        at = problem(nodes[0], "suspended")
-        self.reject(nodes[0], "group", "skip", GROUP, "--index", at["index"], "--term", at["term"])
-        for node in nodes:
-            node.flags = node.flags[:-2]
-            self.restart(node)
-        supervise(nodes, lambda: all_suspended(nodes)() and all(
-            (node.group(GROUP) or {}).get("level", 0) >= 2 for node in nodes), "level 2")
-        self.skip(nodes[0], nodes[0])
         self.wait_healthy("0")

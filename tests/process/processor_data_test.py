@@ -98,21 +98,6 @@ class Divergence(FaultyCase):
         self.wait_healthy(kept)
         self.assertEqual(call(three, "add").body.decode(), str(int(kept) + 1))
 
-    def test_a_difference_from_before_level_2_stops_the_group_also_over_restarts(self):
-        one, two, _ = nodes = self.start("--level-max", "1", level=1)
-        call(one, "clock")
-        self.wait_all(read, "the command applied")
-        for node in nodes:
-            node.flags = node.flags[:-2]
-            self.restart(node)
-        stopped, *_ = wait_until(lambda: [node for node in nodes if problem(node, "no_majority")],
-                                 "no_majority")
-        self.restart(stopped)
-        self.cluster.wait_ready([stopped])
-        self.assertIsNone(read(stopped))
-        self.succeed(two, "group", "keep", GROUP, "--node", stopped.id)
-        self.wait_healthy(wait_until(lambda: read(stopped), "the kept replica serves"))
-
     def test_different_responses_only_warn(self):
         one, *_ = self.start()
         call(one, "reply")

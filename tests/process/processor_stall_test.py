@@ -52,9 +52,3 @@ class Stalls(FaultyCase):
         one, *_ = self.start(GROUPS=f"{GROUP},other")
         self.assertEqual(call(one, "send other").body, b"sent")
         wait_until(lambda: read(one, "other") == "3", "one command from each replica")
-
-    def test_below_level_2_a_proposal_from_apply_is_sent_at_once_as_older_nodes_do(self):
-        one, *_ = self.start("--level-max", "1", level=1, GROUPS=f"{GROUP},other")
-        self.assertEqual(call(one, "wait other").body, b"applied")
-        # The response may come from another replica, before this one has applied the command.
-        wait_until(lambda: "calls propose inside apply" in one.log.read_text(), "the warning")

@@ -4,6 +4,7 @@ import unittest
 
 from cluster import KV, Cluster, free_port
 from ctl import ctl, ctl_json
+from levels import wait_for_level
 from waiting import PATIENCE_S, wait_until
 
 REPLACED_IN_TIME = str(PATIENCE_S)
@@ -160,9 +161,7 @@ class ReplaceTest(Members):
 
     def lose_and_join(self):
         """Returns node 2, emptied and not started, and a node 4 that never saw its old data."""
-        for group in self.groups:
-            wait_until(lambda: all(node.group(group)["level"] >= 1 for node in self.cluster.nodes),
-                       "the level at which members are known by their data")
+        wait_for_level(self.cluster.nodes)
         node = self.cluster.nodes[1]
         self.lose(node)
         joined = self.cluster.add_node()

@@ -9,6 +9,7 @@ from cluster import KV, LOOPBACK, Cluster, free_port
 from ctl import ctl, ctl_json
 from ctl_accounts_test import AUTH
 from http_client import kv_target
+from levels import wait_for_level
 from programs import program
 from waiting import PATIENCE_S, wait_until
 
@@ -267,8 +268,7 @@ class RescueTest(unittest.TestCase):
 
     def test_two_nodes_that_move_at_the_same_time_find_each_other_through_the_third(self):
         stays, *moving = self.begin()
-        for node in moving:
-            wait_until(lambda: node.group(KV)["level"] >= 1, "the level at which nodes ask")
+        wait_for_level(moving)
         for node in moving:
             node.kill()
         for node in moving:

@@ -15,17 +15,13 @@ import minimal_worker
 from cluster import Cluster, Node
 from ctl import ctl_json, start_ctl
 from full_disk_test import IN_OWN_NAMESPACE, MOUNT, ballast_of, may_mount
+from levels import wait_for_level
 from sharded_cluster import ShardedCluster
 from waiting import wait_until
 from worker_operations_test import register
 
 ROUNDS = int(os.environ.get("TROUPE_RESHARDINGS", "3"))
 RESHARDING = "/admin/v1/apps/bank/resharding"
-
-
-def wait_for_level_5(cluster: Cluster) -> None:
-    wait_until(lambda: all(group["level"] >= 5 for node in cluster.nodes
-                           for group in node.get_json("/admin/v1/groups")["groups"]), "level 5")
 
 
 def progress(node: Node) -> dict:
@@ -36,7 +32,7 @@ class ReshardingTest(unittest.TestCase):
     def begin(self, size: int, shards: int) -> ShardedCluster:
         cluster = self.enterContext(ShardedCluster(size, shards, env={"BANK_SHARDS_MAX": 8}))
         cluster.start()
-        wait_for_level_5(cluster)
+        wait_for_level(cluster.nodes)
         self.total = bank.open_accounts(cluster.nodes[0])
         return cluster
 
@@ -156,7 +152,7 @@ class ReshardingTest(unittest.TestCase):
         node, = cluster.nodes
         node.prefix = [*IN_OWN_NAMESPACE, "sh", "-c", MOUNT, str(node.data), *node.prefix]
         cluster.start()
-        wait_for_level_5(cluster)
+        wait_for_level(cluster.nodes)
         bank.open_accounts(node)
         ballast = ballast_of(node)
         # More than the reserve of 48 MiB stays free, but less than twice that.
@@ -175,7 +171,7 @@ class ReshardingTest(unittest.TestCase):
         old, new = (cluster.nodes[0] for cluster in clusters)
         self.assertEqual(register(old, "shop", shards=1).status, 200)
         for cluster in clusters:
-            wait_for_level_5(cluster)
+            wait_for_level(cluster.nodes)
         file = str(old.directory / "shop.backup")
         ctl_json(old.http_address, "app", "reshard", "shop", "2")
         ctl_json(old.http_address, "backup", file)
@@ -209,7 +205,7 @@ class ReshardingTest(unittest.TestCase):
     def test_a_worker_stays_up_and_the_start_message_is_not_repeated(self) -> None:
         cluster = self.enterContext(Cluster(1))
         cluster.start()
-        wait_for_level_5(cluster)
+        wait_for_level(cluster.nodes)
         node, = cluster.nodes
         start = {"type": "Counter", "key": "main", "name": "add", "params": {"by": 1}}
         source = ("from minimal_worker import Worker\n"

@@ -10,6 +10,7 @@ import bank
 import file_gate
 from backup_test import restored
 from ctl import start_ctl
+from levels import NEWEST_LEVEL, OLDEST_LIVE_LEVEL
 from sharded_cluster import ShardedCluster
 from waiting import PATIENCE_S, wait_until
 
@@ -20,7 +21,7 @@ def levels(cluster):
 
 
 class RestoreFaultsTest(unittest.TestCase):
-    def make(self, size, shards=2, level=8):
+    def make(self, size, shards=2, level=NEWEST_LEVEL):
         cluster = self.enterContext(ShardedCluster(size, shards, flags=["--level-max", str(level)]))
         return cluster, pathlib.Path(cluster.directory) / "backup"
 
@@ -135,23 +136,25 @@ class RestoreFaultsTest(unittest.TestCase):
         self.assertGreater(second.ctl_json("kv", "put", "lock", "second")["version"], earlier)
 
     def test_a_backup_restores_only_at_its_level_or_above_and_lowers_no_level(self):
-        old, old_file = self.make(1, level=2)
+        old, old_file = self.make(1, level=OLDEST_LIVE_LEVEL)
         new, new_file = self.make(1)
         old.start()
         new.start()
         total = bank.open_accounts(old.nodes[0])
         old.ctl("backup", old_file)
         new.ctl("restore", old_file)
-        self.assertEqual(levels(new), {8})
+        self.assertEqual(levels(new), {NEWEST_LEVEL})
         new.ctl("app", "start", "bank")
         bank.transfer_between_all(new.nodes[0])
         self.assertEqual(bank.audit(new.nodes[0])["balance"], total)
         new.ctl("backup", new_file)
         self.assert_rejected(old, "restore", "--replace", new_file,
-                             why="needs feature level 8, but this cluster is at level 2")
+                             why=f"needs feature level {NEWEST_LEVEL}, but this cluster is at "
+                                 f"level {OLDEST_LIVE_LEVEL}")
         old.ctl("restore", "--replace", old_file)
         old.ctl("app", "start", "bank")
-        self.assertEqual((levels(old), bank.audit(old.nodes[0])["balance"]), ({2}, total))
+        self.assertEqual((levels(old), bank.audit(old.nodes[0])["balance"]),
+                         ({OLDEST_LIVE_LEVEL}, total))
 
 
 if __name__ == "__main__":

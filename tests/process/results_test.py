@@ -106,9 +106,9 @@ class ResultsTest(ScriptsCase):
 
     def test_an_upgrade_without_a_released_program_is_skipped_unless_releases_are_needed(self):
         (self.folder / "sample_test.py").write_text(
-            "import unittest\nfrom programs import released_servers\n"
+            "import unittest\nfrom programs import released_program\n"
             "class Sample(unittest.TestCase):\n"
-            "    def test_upgrade(self): self.assertEqual(released_servers(self), [])\n"
+            "    def test_upgrade(self): released_program(self, 'any')\n"
             "    def test_other(self): pass\n")
         stage = f"stage a count_runner python3 {ROOT}/tests/process/run.py --folder ."
         code, lines = self.run_stages(f"export TROUPE_RELEASED=. TROUPE_NEEDS_RELEASES=1; {stage}")

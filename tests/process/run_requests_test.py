@@ -7,7 +7,8 @@ from typing import Any
 
 from cluster import Cluster
 from ctl import ctl
-from scripted_worker import ScriptedWorker
+from levels import wait_for_level
+from scripted_worker import TURNS, ScriptedWorker
 from waiting import PATIENCE_S, wait_until
 
 
@@ -47,8 +48,7 @@ class RunRequestsTest(unittest.TestCase):
     def setUpClass(cls) -> None:
         cls.cluster = cls.enterClassContext(Cluster(3))
         cls.cluster.start()
-        wait_until(lambda: all(group["level"] >= 6 for node in cls.cluster.nodes
-                               for group in node.get_json("/admin/v1/groups")["groups"]), "level 6")
+        wait_for_level(cls.cluster.nodes)
 
     def setUp(self) -> None:
         self.app = self._testMethodName.removeprefix("test_")[:40]
@@ -70,7 +70,7 @@ class RunRequestsTest(unittest.TestCase):
         """As a full worker that rejects negative counts."""
         request = {"worker": "w", "registration": self.worker.registration, "own_runs": True,
                    "wait_ms": 200}
-        for turn in self.worker.request("POST", "/turns?check=order", request)["turns"]:
+        for turn in self.worker.request("POST", TURNS + "&check=order", request)["turns"]:
             [item] = turn["items"]
             self.assertEqual(item["kind"], "check")
             is_valid = item["params"]["count"] >= 0

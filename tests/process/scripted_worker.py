@@ -5,6 +5,9 @@ import threading
 
 from waiting import wait_until
 
+# An app with workflows accepts only workers that name a recent SDK.
+TURNS = "/turns?sdk_level=7"
+
 
 class ScriptedWorker:
     def __init__(self, node, app, name, described, token=None):
@@ -12,7 +15,7 @@ class ScriptedWorker:
         self.node, self.path, self.name = node, "/workers/v1/" + app, name
         self.registration = self.request("PUT", "", described)["registration"]
         self.turns = {}  # by actor key
-        self.query = ""  # of its exchanges
+        self.query = ""  # more parameters of its exchanges, each after "&"
         self.is_stopping = threading.Event()
         self.thread = threading.Thread(target=self.poll)
 
@@ -33,7 +36,7 @@ class ScriptedWorker:
         return response.json()
 
     def exchange(self, **members):
-        return self.request("POST", "/turns" + self.query,
+        return self.request("POST", TURNS + self.query,
                             {"worker": self.name, "registration": self.registration, **members})
 
     def poll(self):

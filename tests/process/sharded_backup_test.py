@@ -12,6 +12,7 @@ import bank
 import file_gate
 from backup_test import restored
 from ctl import start_ctl
+from levels import wait_for_level
 from sharded_cluster import ShardedCluster
 from waiting import PATIENCE_S, wait_until
 
@@ -100,8 +101,7 @@ class ShardedBackupTest(unittest.TestCase):
             with self.subTest(shards=shards), ShardedCluster(3, shards) as cluster:
                 cluster.start()
                 node = cluster.nodes[0]
-                wait_until(lambda: all(group["level"] >= 6 for group in
-                                       node.get_json("/admin/v1/groups")["groups"]), "level 6")
+                wait_for_level([node])
                 bank.open_accounts(node)
                 file = str(node.directory / "bank.backup")
                 cluster.ctl("backup", file)
@@ -187,8 +187,7 @@ class ShardedBackupTest(unittest.TestCase):
     def test_an_unregistered_app_that_was_restored_while_paused_can_be_restored_again(self):
         cluster = self.begin(1, shards=1)
         node, = cluster.nodes
-        wait_until(lambda: all(group["level"] >= 6 for group in
-                               node.get_json("/admin/v1/groups")["groups"]), "level 6")
+        wait_for_level([node])
         total = bank.open_accounts(node)
         first, second = (pathlib.Path(cluster.directory) / name for name in ("first", "second"))
         cluster.ctl("backup", "--group", "bank", first)

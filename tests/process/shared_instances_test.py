@@ -101,11 +101,6 @@ class SharedInstancesTest(unittest.TestCase):
 
     def test_the_later_of_two_requests_at_different_nodes_wins(self) -> None:
         one, two, three = nodes = self.start()
-        for node in nodes:
-            client = node.client()
-            self.addCleanup(client.close)
-            wait_until(lambda: client.request("GET", INSTANCE_GROUP).json()["level"] >= 5,
-                       "the feature level orders deregistrations")
         kept = [f"127.0.1.{n}" for n in range(10, 50)]
         for ip in kept:
             for node, method, port in ((one, "POST", 80), (three, "DELETE", 80), (one, "POST", 80),

@@ -1,8 +1,10 @@
-"""Tenants that come and go in the background of an operator's task, on examples/tenants."""
+"""Tenants that come and go in the background of an operator's task, on examples/tenants or
+notes_server.cpp."""
 
 import contextlib
 import itertools
 import random
+import re
 import threading
 
 from actor_routes_test import request
@@ -55,7 +57,8 @@ class SignUps:
             case.assertEqual(read.status, 200 if name in self.notes else 404, name)
             if name in self.notes:
                 # A note may be there twice, but none of an earlier tenant with this name.
-                case.assertEqual(list(dict.fromkeys(read.body.decode().split())), self.notes[name])
+                notes = re.findall(r"[^;\s]+", read.body.decode())
+                case.assertEqual(list(dict.fromkeys(notes)), self.notes[name])
         for name in self.notes:
             wait_until(lambda: voters(self.voters_of(name)), f"the voters of {name}")
 

@@ -9,6 +9,7 @@ from actor_routes_test import request
 from cluster import free_port
 from ctl import ctl
 from kinds_test import GROUPS, KindsCase
+from levels import HELD
 from programs import program
 from sign_ups import SignUps
 from waiting import wait_until
@@ -127,9 +128,9 @@ class EnablingPlacement(WithSignUps):
 
 
 class UpgradeWithoutPlacement(WithSignUps):
-    flags = ("--level-max", "6")
+    flags = HELD
 
-    def test_the_tenants_of_the_earlier_level_follow_the_members(self):
+    def test_tenants_from_before_the_upgrade_follow_the_members(self):
         self.ctl(self.cluster, "finish-upgrade")
         self.exchange_a_node()
 

@@ -13,6 +13,7 @@ import unittest
 from cluster import GRPC_OFFSET, LOOPBACK, Cluster
 from ctl import ctl
 from http_client import Client
+from levels import NEWEST_LEVEL
 from programs import program
 from tls_files import NOWHERE, Authority, install, openssl, path_of, secure, trusting
 from waiting import PATIENCE_S, wait_until
@@ -28,7 +29,7 @@ WELCOME, REFUSED = 0, 69
 def hello(node_id, address="", frame_bytes=100):
     """A hello as in docs/specification/wire-format.md, padded with a field of a later version."""
     body = (b"\x9d\x03\xa6troupe" + bytes([node_id, 0, 1, 0xa0 + len(address)]) + address.encode()
-            + b"\x07\x01\0\0\xa0\xa0\xda")
+            + bytes([7, NEWEST_LEVEL]) + b"\0\0\xa0\xa0\xda")
     filling = frame_bytes - 16 - len(body) - 2
     body += struct.pack(">H", filling) + b"x" * filling
     head = b"Tr\x01\x01" + struct.pack(">I", len(body))

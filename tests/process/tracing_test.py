@@ -9,6 +9,7 @@ import unittest
 from accounts_test import ask
 from cluster import KV, Cluster
 from grpc_call import call
+from levels import wait_for_level
 from waiting import wait_until
 
 CONFIGS, INSTANCES = "nacos_config", "naming_persistent_service_v2"
@@ -38,7 +39,7 @@ class TracingTest(unittest.TestCase):
         cls.cluster.start()
         for group in (KV, CONFIGS, INSTANCES):
             cls.cluster.transfer(group, cls.leader)
-            wait_until(lambda: cls.follower.group(group)["level"] >= 1, "the group's level")
+        wait_for_level([cls.follower])
 
     def span_at(self, node, header):
         span, = wait_until(lambda: spans(node, header), f"the trace at node {node.id}")

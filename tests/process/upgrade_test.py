@@ -1,31 +1,28 @@
-"""Nodes of a released version and of this one in one cluster: upgraded one by one, under load."""
+"""Nodes of the previous release are upgraded one by one under load. Older ones are rejected."""
 
+import contextlib
+import itertools
+import json
 import re
 import subprocess
+import sys
 import unittest
 
-import bank
-from cluster import Cluster
+import minimal_worker
+from cluster import KV, Cluster
 from ctl import ctl, ctl_json
-from load import Puts
-from programs import released_servers
-from sharded_cluster import ShardedCluster
-from snapshot_test import contents_agree
-from waiting import wait_until
+from faulty_cluster import problem
+from levels import HELD, NEWEST_LEVEL, OLDEST_LIVE_LEVEL, levels_on, wait_for_level
+from load import Puts, Threads
+from processor_crash_test import supervise
+from programs import PREVIOUS_RELEASE, REJECTED_RELEASE, program, released_program
+from replicas import wait_for_equal_replicas
+from sign_ups import SignUps
+from waiting import PATIENCE_S, wait_until
 
-NEWEST_LEVEL = 8
 DIRECTORY = "cluster:directory"
-
-
-def newest_level_of(server):
-    """The first release has no levels, which counts as level 0."""
-    usage = subprocess.run([server, "--help"], capture_output=True, text=True, check=True).stdout
-    found = re.search(r"--level-max.*?\(0\s+to\s+(\d+)", usage, re.S)
-    return int(found.group(1)) if found else 0
-
-
-def levels_on(node):
-    return {group.get("level", 0) for group in node.get_json("/admin/v1/groups")["groups"]}
+# The name and the archive of a release's equivalent of notes_server.cpp.
+NOTES_SERVER = ("tenants", "kinds-program.tar.xz")
 
 
 def has_adopted(node):
@@ -36,51 +33,51 @@ def has_adopted(node):
     return all(recorded.get(name) == [1, 2, 3] for name in listed)
 
 
+def send(node, method, target, body=None, headers=None):
+    with contextlib.closing(node.client()) as client:
+        return client.request(method, target, body and json.dumps(body), headers)
+
+
+def files_in(folder):
+    return {path: path.read_bytes() for path in folder.rglob("*") if path.is_file()}
+
+
 class FinishUpgradeTest(unittest.TestCase):
-    def begin(self, level, size=3):
-        cluster = self.enterContext(Cluster(size, ["--level-max", str(level)]))
+    def begin(self, size=3):
+        cluster = self.enterContext(Cluster(size, HELD))
         cluster.start()
-        self.await_level(cluster.nodes, level)
+        wait_for_level(cluster.nodes, OLDEST_LIVE_LEVEL)
         return cluster
 
-    def await_level(self, nodes, level):
-        for node in nodes:
-            wait_until(lambda at=node: levels_on(at) == {level}, f"level {level} in all groups")
-
     def test_the_level_rises_without_a_restart_and_outlasts_the_old_setting(self):
-        for level in range(NEWEST_LEVEL):
-            with self.subTest(level=level):
-                cluster = self.begin(level)
-                first = cluster.nodes[0]
-                for _ in range(2):
-                    self.assertEqual(ctl_json(first.http_address, "finish-upgrade"),
-                                     {"level": NEWEST_LEVEL})
-                self.await_level(cluster.nodes, NEWEST_LEVEL)
-                wait_until(lambda: has_adopted(first), "the directory has all nodes and groups")
-                first.kill()
-                first.start()
-                cluster.wait_ready()
-                self.assertIn(f"level-max = {level} has no effect", first.log.read_text())
-                cluster.kill_all()
+        cluster = self.begin()
+        first = cluster.nodes[0]
+        for _ in range(2):
+            self.assertEqual(ctl_json(first.http_address, "finish-upgrade"),
+                             {"level": NEWEST_LEVEL})
+        wait_for_level(cluster.nodes)
+        wait_until(lambda: has_adopted(first), "the directory has all nodes and groups")
+        first.kill()
+        first.start()
+        cluster.wait_ready()
+        self.assertIn(f"level-max = {OLDEST_LIVE_LEVEL} has no effect", first.log.read_text())
 
     def test_nothing_changes_while_a_node_is_down_or_a_level_is_named(self):
-        cluster = self.begin(2)
-        first, second, third = cluster.nodes
-        client = first.client()
-        self.addCleanup(client.close)
-        for query, body in (("?level=2", ""), ("", '{"level":2}')):
-            self.assertEqual(client.request("POST", "/admin/v1/level" + query, body).status, 400)
+        cluster = self.begin()
+        first, _, third = cluster.nodes
+        for query, body in ((f"?level={NEWEST_LEVEL}", None), ("", {"level": NEWEST_LEVEL})):
+            self.assertEqual(send(first, "POST", "/admin/v1/level" + query, body).status, 400)
         third.kill()
         done = ctl(first.http_address, "finish-upgrade", timeout="3")
         self.assertEqual(done.returncode, 3, done.stderr)
         self.assertIn(b"no response from node 3", done.stderr)
         third.start()
         cluster.wait_ready()
-        for node in (first, second, third):
-            self.assertEqual(levels_on(node), {2})
+        for node in cluster.nodes:
+            self.assertEqual(levels_on(node), {OLDEST_LIVE_LEVEL})
 
     def test_a_node_with_a_new_disk_and_the_old_setting_joins(self):
-        cluster = self.begin(1)
+        cluster = self.begin()
         ctl_json(cluster.endpoints(), "finish-upgrade")
         replaced = cluster.nodes[2]
         replaced.kill()
@@ -88,144 +85,273 @@ class FinishUpgradeTest(unittest.TestCase):
         ctl(cluster.endpoints(), "member", "remove", "3")
         replaced.start("--join")
         ctl_json(cluster.endpoints(), "member", "add", "3", replaced.peer_address, "--promote")
-        self.await_level([replaced], NEWEST_LEVEL)
+        wait_for_level([replaced])
         wait_until(lambda: has_adopted(replaced), "node 3 has the directory")
 
     def test_a_node_of_another_cluster_does_not_raise_the_level(self):
-        cluster = self.begin(1)
+        cluster = self.begin()
         other = cluster.add_node()
         other.members, other.flags = f"4={other.peer_address}", []
         other.start()
         cluster.wait_ready([other])
-        self.await_level([other], NEWEST_LEVEL)
+        wait_for_level([other])
         ctl_json(cluster.endpoints(), "member", "add", "4", other.peer_address)
-        self.assert_level_outlasts_rejections(cluster.nodes[:3], 1)
+        self.assert_level_outlasts_rejections(cluster.nodes[:3])
 
     def test_a_node_of_a_former_cluster_at_the_same_addresses_does_not_raise_the_level(self):
-        """It dials the new nodes, which record its storage ID. An old one names its level."""
-        for program in (None, *released_servers(self, "642b8d90")):
-            cluster = self.enterContext(Cluster(4))
-            *reinstalled, leftover = cluster.nodes
-            for node in cluster.nodes:
-                node.program = program
-            cluster.start()
-            self.await_level([leftover], 2 if program else NEWEST_LEVEL)
-            cluster.kill_all()
-            for node in reinstalled:
-                node.lose_data()
-                node.log.unlink()
-                node.members = node.members.rpartition(",")[0]
-                node.program, node.flags = None, ["--level-max", "1"]
-                node.start()
-            cluster.wait_ready(reinstalled)
-            self.await_level(reinstalled, 1)
-            leftover.start()
-            ctl_json(reinstalled[0].http_address, "member", "add", "4", leftover.peer_address)
-            self.assert_level_outlasts_rejections(reinstalled, 1)
-            cluster.kill_all()
+        """It dials the new nodes, which record its storage ID."""
+        cluster = self.enterContext(Cluster(4))
+        *reinstalled, leftover = cluster.nodes
+        cluster.start()
+        wait_for_level([leftover])
+        cluster.kill_all()
+        for node in reinstalled:
+            node.lose_data()
+            node.log.unlink()
+            node.members = node.members.rpartition(",")[0]
+            node.start(*HELD)
+        cluster.wait_ready(reinstalled)
+        wait_for_level(reinstalled, OLDEST_LIVE_LEVEL)
+        leftover.start()
+        ctl_json(reinstalled[0].http_address, "member", "add", "4", leftover.peer_address)
+        self.assert_level_outlasts_rejections(reinstalled)
 
-    def assert_level_outlasts_rejections(self, nodes, level):
+    def assert_level_outlasts_rejections(self, nodes):
         for node in nodes:
             wait_until(lambda at=node: "node 4 rejects this node" in str(
                 at.get_json("/admin/v1/conflicts")), "a rejection by node 4")
         ctl_json(nodes[0].http_address, "member", "remove", "4")
         for node in nodes:
             self.assertNotIn("moves to feature level", node.log.read_text())
-            self.assertEqual(levels_on(node), {level})
-
-    def test_an_app_that_waited_for_level_2_works_right_after_the_command(self):
-        cluster = self.enterContext(ShardedCluster(3, flags=["--level-max", "1"]))
-        Cluster.start(cluster)
-        self.await_level(cluster.nodes, 1)
-        self.assertIn("troupectl finish-upgrade", bank.status(cluster.nodes[0])["problem"])
-        cluster.ctl("finish-upgrade")
-        for count, node in enumerate(cluster.nodes, 1):
-            bank.call(node, "a", "deposit", amount=1)
-            self.assertEqual(bank.call(node, "a", "audit")["balance"], count)
+            self.assertEqual(levels_on(node), {OLDEST_LIVE_LEVEL})
 
     def test_a_single_node_raises_its_level(self):
-        cluster = self.begin(2, size=1)
+        cluster = self.begin(size=1)
         ctl_json(cluster.endpoints(), "finish-upgrade")
         self.assertEqual(levels_on(cluster.nodes[0]), {NEWEST_LEVEL})
         events = cluster.nodes[0].get_json("/admin/v1/activity")["nodes"][0]["events"]
         self.assertIn(("level", str(NEWEST_LEVEL)), [(e["kind"], e["value"]) for e in events])
 
 
+class Additions:
+    """Each thread counts with an actor of minimal_worker.py, and expects every number once."""
+
+    def __init__(self, nodes, app, threads=3):
+        self.nodes, self.app = nodes, app
+        self.counts = [0] * threads
+        self.threads = Threads(threads, self._work)
+
+    def _call(self, nodes, number, handler, body=None, headers=None):
+        def attempt():
+            response = send(next(nodes), "POST",
+                            f"/actors/v1/{self.app}/Counter/c{number}/{handler}", body, headers)
+            return response if response.status not in (0, 429, 503, 504) else None
+
+        response = wait_until(attempt, f"a response from counter {number}")
+        assert response.status == 200, response.body
+        return response.json()
+
+    def _work(self, number, stopped):
+        nodes = itertools.cycle(self.nodes)
+        while not stopped.is_set():
+            expected = self.counts[number] + 1
+            count = self._call(nodes, number, "add", {"by": 1}, {"Idempotency-Key": str(expected)})
+            assert count == expected, f"counter {number} has {count} after {expected} additions"
+            self.counts[number] = count
+
+    def await_more(self, count=5):
+        wanted = [each + count for each in self.counts]
+        wait_until(lambda: self.threads.failure or all(map(int.__ge__, self.counts, wanted)),
+                   "more additions")
+        if self.threads.failure:
+            raise self.threads.failure
+
+    def counts_on(self, node):
+        return [self._call(itertools.repeat(node), number, "show")
+                for number in range(len(self.counts))]
+
+
 class UpgradeTest(unittest.TestCase):
-    def test_a_cluster_is_upgraded_rolled_back_and_upgraded_again_without_losing_a_write(self):
-        for release in released_servers(self):
-            with self.subTest(released=str(release)):
-                self.upgrade(release)
+    def start_cluster(self, server):
+        self.cluster = self.enterContext(Cluster(5))
+        for node in self.cluster.nodes:
+            node.program = server
+        self.cluster.start()
+        wait_for_level(self.cluster.nodes, OLDEST_LIVE_LEVEL)
+        ctl_json(self.cluster.endpoints(), "placement", "enable", "--replicas", "3")
 
-    def upgrade(self, released):
-        with Cluster() as cluster:
-            first, second, third = cluster.nodes
-            for node in cluster.nodes:
-                node.program = released
-            cluster.start()
-            puts = Puts(cluster.nodes, "k", threads=4)
-            self.wait_for_writes(puts)
-            old_level = newest_level_of(released)
-            self.wait_for_level(cluster, old_level)
-            held = ["--level-max", str(old_level)]
-            # Halfway, and back. While one old node runs, the level stays even without the flag.
-            self.replace(first, None, held, puts)
-            self.replace(second, None, [], puts)
-            self.wait_for_level(cluster, old_level)
-            if third.get_json("/admin/v1/activity") is None:
-                self.assertIn(3, first.get_json("/admin/v1/activity")["missing"])
-            if old_level < 2:
-                self.assertEqual(second.group(DIRECTORY)["last"], 0)
-            for node in (second, first):
-                self.replace(node, released, [], puts)
-            # With the flag, a rollback stays possible after the last node.
-            for node in cluster.nodes:
-                self.replace(node, None, held, puts)
-            self.wait_for_level(cluster, old_level)
-            self.replace(third, released, [], puts)
-            if old_level < NEWEST_LEVEL:
-                for node, why in ((first, b"on node 3"), (third, b"at the endpoint")):
-                    self.assertIn(b"an older release runs " + why,
-                                  ctl(node.http_address, "finish-upgrade").stderr)
-            self.replace(third, None, held, puts)
-            self.wait_for_level(cluster, old_level)
-            ctl_json(first.http_address, "finish-upgrade")
-            self.wait_for_level(cluster, NEWEST_LEVEL)
-            wait_until(lambda: has_adopted(first), "the directory has all nodes and groups")
-            self.wait_for_writes(puts)
-            puts.stop()
-            for node in cluster.nodes:
-                self.assertEqual(puts.missing_on(node), set())
-            wait_until(lambda: contents_agree(cluster.nodes), "equal contents")
-            if old_level < NEWEST_LEVEL:
-                self.assert_no_rollback(third, released)
+    def start_worker(self, app):
+        worker = self.enterContext(subprocess.Popen(
+            ["setpriv", "--pdeathsig", "KILL", sys.executable, minimal_worker.__file__, app, "1",
+             *self.cluster.endpoints().split(",")], stdout=subprocess.PIPE))
+        self.addCleanup(worker.kill)
+        self.assertEqual(worker.stdout.readline(), b"registered\n")
+        return worker
 
-    def wait_for_level(self, cluster, level):
-        for node in cluster.nodes:
-            wait_until(lambda at=node: levels_on(at) == {level}, f"level {level} in all groups")
+    def start_load(self):
+        nodes = self.cluster.nodes
+        self.workers = [self.start_worker("shop") for _ in range(2)]
+        for node in nodes:
+            wait_until(lambda at=node: "shop" in str(at.get_json("/actors/v1")), "the app")
+        self.puts = Puts(nodes, "k", threads=2)
+        self.addCleanup(self.puts.stop)
+        self.additions = Additions(nodes, "shop")
+        self.addCleanup(self.additions.threads.stop)
+        self.tenants = self.enterContext(SignUps(nodes))
 
-    def replace(self, node, program, flags, puts):
-        self.assertEqual(node.terminate()[0], 0)
-        node.program, node.flags = program, flags
-        node.start()
-        wait_until(node.is_ready, f"node {node.id} ready")
-        self.wait_for_writes(puts)
+    def await_load(self):
+        enough = len(self.puts.acknowledged) + 50
+        wait_until(lambda: len(self.puts.acknowledged) > enough, "more writes")
+        self.additions.await_more()
+        self.tenants.await_steps()
 
-    def wait_for_writes(self, puts):
-        enough = len(puts.acknowledged) + 200
-        wait_until(lambda: len(puts.acknowledged) > enough, "more writes")
+    def stop_and_check_load(self):
+        self.tenants.check(self, lambda voters: len(voters) == 3)
+        self.puts.stop()
+        self.additions.threads.stop()
+        self.assertEqual([worker.poll() for worker in self.workers], [None, None])
+        for node in self.cluster.nodes:
+            self.assertEqual(self.puts.missing_on(node), set())
+            self.assertEqual(self.additions.counts_on(node), self.additions.counts)
+        compared = wait_for_equal_replicas(self.cluster.nodes)
+        self.assertLessEqual({KV, "shop:0", *self.tenants.notes}, compared)
 
-    def assert_no_rollback(self, node, released):
+    def replace(self, nodes, server, *flags):
+        for node in nodes:
+            self.assertEqual(node.terminate()[0], 0)
+            node.program, node.flags = server, list(flags)
+            node.start()
+            self.cluster.wait_ready()
+            self.await_load()
+        wait_for_level(self.cluster.nodes, OLDEST_LIVE_LEVEL)
+
+    def test_five_nodes_upgrade_roll_back_and_upgrade_again_without_losing_a_write(self):
+        old, new = released_program(self, PREVIOUS_RELEASE, *NOTES_SERVER), program("notes_server")
+        self.start_cluster(old)
+        self.start_load()
+        first, *_, last = nodes = self.cluster.nodes
+
+        # While one old node runs, the level stays even without the flag.
+        self.replace([first], new)
+        self.replace(nodes[1:-1], new, *HELD)
+        for node, why in ((first, b"on node 5"), (last, b"at the endpoint")):
+            self.assertIn(b"an older release runs " + why,
+                          ctl(node.http_address, "finish-upgrade").stderr)
+        # With the flag, a rollback stays possible after the last node.
+        self.replace([last], new, *HELD)
+        self.replace(reversed(nodes), old)
+
+        self.replace(nodes, new, *HELD)
+        ctl_json(first.http_address, "finish-upgrade")
+        wait_for_level(nodes)
+        self.await_load()
+        self.stop_and_check_load()
+        self.assert_no_rollback(last, old)
+
+    def assert_no_rollback(self, node, old):
         """The old program reports that it cannot read the directory, and changes nothing."""
         node.terminate()
-        node.program, node.flags = released, []
-        tried = subprocess.run(node.command(), capture_output=True, text=True, timeout=60,
+        before = files_in(node.data)
+        node.program, node.flags = old, []
+        tried = subprocess.run(node.command(), capture_output=True, text=True, timeout=PATIENCE_S,
                                check=False)
-        self.assertNotEqual(tried.returncode, 0)
-        self.assertIn(f"format version {2 + NEWEST_LEVEL}", tried.stdout + tried.stderr)
-        node.program = None
+        self.assertEqual(tried.returncode, 3, tried.stderr)
+        self.assertIn(f"{node.data}/identity has format version", tried.stderr)
+        self.assertTrue(files_in(node.data) == before, "the directory has changed")
+
+
+class OlderProgramsTest(unittest.TestCase):
+    LEVEL = OLDEST_LIVE_LEVEL - 1
+    REJECTION = rf"supports only feature level {LEVEL}, but node \d needs {OLDEST_LIVE_LEVEL}"
+
+    def start_old_cluster(self, *server):
+        self.old = released_program(self, REJECTED_RELEASE, *server)
+        self.cluster = self.enterContext(Cluster(3))
+        for node in self.cluster.nodes:
+            node.program = self.old
+        self.cluster.start()
+        wait_for_level(self.cluster.nodes, self.LEVEL)
+        self.put(self.cluster.nodes[0], "before")
+        return self.cluster.nodes
+
+    def put(self, node, key):
+        wait_until(lambda: send(node, "PUT", "/kv/v1/" + key, 1).status == 200, "a write")
+
+    def keys_on(self, node, query=""):
+        page = wait_until(lambda: node.get_json("/kv/v1?prefix=" + query), "the keys")
+        return [item["key"] for item in page["items"]]
+
+    def restart(self, node, server):
+        node.kill()
+        node.program = server
         node.start()
-        wait_until(node.is_ready, "the node ready again with its own version")
+
+    def wait_for_rejection(self, node):
+        wait_until(lambda: re.search(self.REJECTION, str(node.get_json("/admin/v1/conflicts"))),
+                   f"the rejection among the conflicts of node {node.id}")
+
+    def test_a_node_that_is_upgraded_alone_serves_nothing_and_can_go_back(self):
+        *others, upgraded = self.start_old_cluster()
+        self.restart(upgraded, None)
+        wait_until(lambda: re.search(self.REJECTION, upgraded.log.read_text()), "the error")
+        for node in others:
+            self.wait_for_rejection(node)
+        self.put(others[0], "meanwhile")
+        self.assertFalse(upgraded.is_ready())
+        for node in others:
+            self.assertEqual(levels_on(node), {self.LEVEL})
+
+        self.restart(upgraded, self.old)
+        self.cluster.wait_ready()
+        wait_for_equal_replicas(self.cluster.nodes)
+        self.assertEqual(self.keys_on(upgraded), ["before", "meanwhile"])
+
+    def test_a_node_that_was_left_out_changes_nothing_and_joins_once_it_is_upgraded(self):
+        *upgraded, left_out = self.start_old_cluster()
+        wait_for_equal_replicas(self.cluster.nodes)
+        self.cluster.kill_all()
+        for node in upgraded:
+            self.restart(node, None)
+        self.cluster.wait_ready(upgraded)
+        wait_for_level(upgraded, OLDEST_LIVE_LEVEL)
+        left_out.start()
+        self.wait_for_rejection(left_out)
+        self.put(upgraded[0], "meanwhile")
+        self.assertEqual(send(left_out, "PUT", "/kv/v1/never?timeout_ms=1000", 1).status, 503)
+        self.assertFalse(left_out.is_ready())
+        self.assertNotIn("meanwhile", self.keys_on(left_out, "&consistency=local"))
+        self.assertLessEqual(max(levels_on(left_out)), self.LEVEL)
+        for node in upgraded:
+            self.assertEqual(levels_on(node), {OLDEST_LIVE_LEVEL})
+
+        self.restart(left_out, None)
+        self.cluster.wait_ready()
+        wait_for_level(self.cluster.nodes)
+        wait_for_equal_replicas(self.cluster.nodes)
+        self.assertEqual(self.keys_on(left_out), ["before", "meanwhile"])
+
+    def test_an_old_entry_that_crashes_the_new_program_can_be_skipped(self):
+        """Until then, its group cannot apply the entry that raises the level."""
+        nodes, name = self.start_old_cluster(*NOTES_SERVER), "tenant:a"
+        old_ctl = released_program(self, REJECTED_RELEASE, "troupectl")
+        for command in (("create", name), ("call", name, "kept"), ("call", name, "fatal")):
+            subprocess.run([old_ctl, "--endpoints", self.cluster.endpoints(), "group", *command],
+                           capture_output=True, timeout=PATIENCE_S, check=True)
+        self.cluster.kill_all()
+        for node in nodes:
+            node.lose_unflushed_state()
+            node.prefix = ["env", "NOTES_FATAL=fatal"]
+            self.restart(node, program("notes_server"))
+        supervise(nodes, lambda: all(problem(node, "suspended", name) for node in nodes),
+                  "all replicas suspended")
+        self.cluster.wait_ready()
+        leader = self.cluster.leader_of(name)
+        at = problem(leader, "suspended", name)
+        ctl_json(leader.http_address, "group", "skip", name,
+                 "--index", str(at["index"]), "--term", str(at["term"]))
+        wait_for_level(nodes)
+        self.assertIn(name, wait_for_equal_replicas(nodes))
+        self.assertEqual(ctl(leader.http_address, "group", "query", name).stdout.strip(), b"kept;")
 
 
 if __name__ == "__main__":

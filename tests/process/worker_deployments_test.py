@@ -8,6 +8,7 @@ import unittest
 
 from cluster import Cluster
 from ctl import ctl, ctl_json
+from levels import wait_for_level
 from minimal_worker import described
 from scripted_worker import ScriptedWorker
 from waiting import wait_until
@@ -67,8 +68,7 @@ class WorkerDeploymentsTest(unittest.TestCase):
     def setUpClass(cls):
         cls.cluster = cls.enterClassContext(Cluster(3))
         cls.cluster.start()
-        wait_until(lambda: all(group["level"] >= 5 for node in cls.cluster.nodes
-                               for group in node.get_json("/admin/v1/groups")["groups"]), "level 5")
+        wait_for_level(cls.cluster.nodes)
 
     def request(self, method, target, body=None, headers=None):
         with contextlib.closing(self.cluster.nodes[0].client()) as client:

@@ -11,9 +11,8 @@ from concurrent import futures
 
 import minimal_worker
 from accounts_test import AUTH
-from actor_operations_test import wait_for_level_3
 from cluster import Cluster
-from programs import released_servers
+from levels import wait_for_level
 from sharded_cluster import ShardedCluster
 from sharded_rescue_test import DIRECTORY, post, rescue_view
 from waiting import PATIENCE_S, wait_until
@@ -84,7 +83,7 @@ class WorkerOperationsTest(unittest.TestCase):
     def begin(self, size, is_placed=False, flags=(), server="trouped"):
         cluster = self.enterContext(ShardedCluster(size, shards=0, flags=flags, server=server))
         Cluster.start(cluster)
-        wait_for_level_3(cluster)
+        wait_for_level(cluster.nodes)
         cluster.wait_converged(lambda shown: len(shown["nodes"]) == size)
         if is_placed:
             cluster.enable_placement()
@@ -315,26 +314,6 @@ class WorkerOperationsTest(unittest.TestCase):
         self.assertEqual(register(node, "wide", shards=512).status, 400)
         cluster.ctl("app", "remove", apps_on(node)[0], "--yes")
         self.assertEqual(register(node, "another", shards=1).status, 200)
-
-    def test_workers_and_their_permission_wait_for_the_end_of_an_upgrade(self):
-        released = released_servers(self, "642b8d90")
-        cluster = self.enterContext(ShardedCluster(3, flags=["--level-max", "2"], server="trouped"))
-        first, _, last = cluster.nodes
-        last.program = next(iter(released), None)
-        Cluster.start(cluster)
-        cluster.ctl("user", "add", "ann", stdin=b"secret\n")
-        cluster.ctl("role", "grant", "shops", "ann")
-        grant = ("permission", "grant", "shops", "@worker:shop", "w")
-        self.assert_rejected(cluster, *grant, why="finish-upgrade")
-        self.assert_refused(register(first, "shop"), "finish-upgrade")
-        last.terminate()
-        last.program = None
-        last.start()
-        cluster.wait_ready()
-        cluster.ctl("finish-upgrade")
-        cluster.ctl(*grant)
-        self.start_worker("shop", [last])
-        self.assert_counts(first, 1)
 
     def test_each_permission_allows_only_its_own_requests_on_a_node_without_the_shard(self):
         cluster = self.begin(4, is_placed=True)

@@ -4,10 +4,10 @@ import json
 import re
 import unittest
 
-from actor_operations_test import wait_for_level_3
 from app_metrics_test import app_series
 from cluster import Cluster
 from ctl import ctl, ctl_json
+from levels import wait_for_level
 from minimal_worker import described
 from scripted_worker import ScriptedWorker
 from tracing_test import CALLER, spans, traceparent
@@ -19,7 +19,7 @@ class WorkerStatusTest(unittest.TestCase):
     def setUpClass(cls):
         cls.cluster = cls.enterClassContext(Cluster(3))
         cls.cluster.start()
-        wait_for_level_3(cls.cluster)
+        wait_for_level(cls.cluster.nodes)
 
     def register(self, app, name="w", version=1):
         self.app = app
@@ -83,15 +83,11 @@ class WorkerStatusTest(unittest.TestCase):
         self.app, app = "split", described(1)
         app["actors"] = {**app["actors"], "Other": {}}
         worker = ScriptedWorker(self.cluster.nodes[1], self.app, "w", app)
-        worker.query = "?types=Missing"
+        worker.query = "&types=Missing"
         with self.assertRaisesRegex(AssertionError, "no type Missing"):
             worker.exchange()
-        worker.query = "?types=Other"
-        body = json.dumps({"worker": worker.name, "registration": worker.registration})
-        client = worker.node.client()
-        self.addCleanup(client.close)
-        wait_until(lambda: client.request("POST", f"{worker.path}/turns{worker.query}",
-                                          body).status == 200, "feature level 5")
+        worker.query = "&types=Other"
+        worker.exchange()
         self.assertNotIn("filters_types", worker.request("PUT", "", app))
         self.assertTrue(worker.request("PUT", "?filters_types=true", app)["filters_types"])
         with worker:

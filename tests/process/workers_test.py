@@ -8,9 +8,9 @@ import tempfile
 import unittest
 
 import minimal_worker
-from actor_operations_test import wait_for_level_3
 from cluster import Cluster
 from ctl import ctl
+from levels import wait_for_level
 from scripted_worker import ScriptedWorker
 from waiting import PATIENCE_S, wait_until
 
@@ -20,7 +20,7 @@ class WorkersTest(unittest.TestCase):
     def setUpClass(cls):
         cls.cluster = cls.enterClassContext(Cluster(3))
         cls.cluster.start()
-        wait_for_level_3(cls.cluster)
+        wait_for_level(cls.cluster.nodes)
         cls.pool = cls.enterClassContext(concurrent.futures.ThreadPoolExecutor(8))
 
     def setUp(self):
@@ -163,7 +163,7 @@ class WorkersTest(unittest.TestCase):
     def test_any_node_reads_the_rows_of_a_turn(self):
         described = {"actors": {"Log": {"tables": {"lines": {"key": "int64", "value": "string"}},
                                         "handlers": {"add": {"kind": "api"}}}}}
-        wait_until(lambda: self.register(described).status == 200, "feature level 4")
+        wait_until(lambda: self.register(described).status == 200, "the registration")
         with ScriptedWorker(self.cluster.running()[0], self.app, "w", described) as worker:
             for row in 10, 9:
                 called = self.pool.submit(self.value, "Log/a/add")

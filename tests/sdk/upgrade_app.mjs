@@ -1,5 +1,5 @@
 // upgrade_app.py in JavaScript.
-import { actor, App, Reject, workflow } from "troupe";
+import { actor, App, attempt, Reject, workflow } from "troupe";
 import { z } from "zod";
 
 const Ledger = actor("ledger", {
@@ -8,7 +8,8 @@ const Ledger = actor("ledger", {
 });
 const Trip = workflow("trip", { signals: { go: z.object({ ok: z.boolean() }) } });
 
-const act = (run, step) => ({ key, number }) => {
+const act = (run, step) => {
+  const { key, number } = attempt();
   process.stdout.write(`attempt ${run} ${step} ${key}\n`);
   if (step === "charge" && number === 1) throw new Error("no response");
 };
@@ -23,10 +24,10 @@ app.actor(Ledger, {
 });
 app.workflow(Trip, async (w) => {
   const limit = { name: "seats", max: 2 };
-  await w.run("reserve", act(w.key, "reserve"), { limit }).undo(act(w.key, "release"));
-  await w.run("charge", act(w.key, "charge"), { limit, retryDelayMinMs: 20 });
+  await w.options({ limit }).step("reserve", act, w.key, "reserve").undo(act, w.key, "release");
+  await w.options({ limit, retryDelayMinMs: 20 }).step("charge", act, w.key, "charge");
   if (!(await w.signal("go")).ok) throw new Reject("not approved");
   await w.call(Ledger, w.key, "add", { by: 10 });
-  void w.run("mail", act(w.key, "mail"), { limit });
-}, { cancellation: "stop" });
+  await w.options({ limit }).step("mail", act, w.key, "mail");
+}, { cancellation: "strict" });
 await app.run();

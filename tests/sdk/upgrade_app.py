@@ -1,4 +1,4 @@
-"""The worker of upgrade_test.py. It uses only what the SDK of release 0.3.0 has."""
+"""The worker of upgrade_test.py. It uses only what the SDK of the previous release has."""
 
 import dataclasses
 import os
@@ -33,15 +33,17 @@ def act(run: str, step: str) -> None:
         raise ConnectionError("no response")
 
 
-@app.workflow(signals=[Go], cancellation="stop")
+@app.workflow(signals=[Go], cancellation="strict")
 async def trip(w: troupe.Workflow) -> None:
-    limit, pause = troupe.Limit("seats", 2), timedelta(milliseconds=20)
-    await w.run("reserve", act, w.key, "reserve", limit=limit).undo(act, w.key, "release")
-    await w.run("charge", act, w.key, "charge", limit=limit, retry_delay_min=pause)
+    limit = troupe.Limit("seats", 2)
+    limited = w.options(limit=limit)
+    retried = w.options(limit=limit, retry_delay_min=timedelta(milliseconds=20))
+    await limited.step("reserve", act, w.key, "reserve").undo(act, w.key, "release")
+    await retried.step("charge", act, w.key, "charge")
     if not (await w.signal(Go)).ok:
         raise troupe.StepFailed("not approved")
     await w.call(Ledger, w.key, Ledger.add, 10)
-    w.run("mail", act, w.key, "mail", limit=limit)
+    await limited.step("mail", act, w.key, "mail")
 
 
 app.run()

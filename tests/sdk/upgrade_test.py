@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Upgrades the nodes of release 0.3.0 under load, rolls them back, and upgrades them again, while
-that release's workers stay up: upgrade_test.py python|typescript. The SDK is upgraded last.
+"""Upgrades the nodes of the previous release under load, rolls them back, and upgrades them again,
+while its workers stay up: upgrade_test.py python|typescript. The SDK is upgraded last.
 """
 
 import collections
@@ -26,10 +26,11 @@ sys.path.insert(0, str(HERE.parent / "process"))
 
 from cluster import Cluster  # noqa: E402  (these need the path above)
 from ctl import ctl_json  # noqa: E402
-from programs import ROOT, released_programs, released_servers  # noqa: E402
+from levels import HELD, OLDEST_LIVE_LEVEL, wait_for_level  # noqa: E402
+from programs import PREVIOUS_RELEASE, ROOT, released_files, released_program  # noqa: E402
+from replicas import wait_for_equal_replicas  # noqa: E402
 from waiting import PATIENCE_S, wait_until  # noqa: E402
 
-RELEASE, LEVEL = "d95155a9", 4
 CUSTOMERS = 3
 RUNS_MAX = 100_000
 language = None
@@ -37,11 +38,8 @@ language = None
 
 class UpgradeTest(unittest.TestCase):
     def setUp(self):
-        folders = [each.parent for each in released_programs() if each.parent.name == RELEASE]
-        servers = released_servers(self, RELEASE)
-        if not folders or not servers:
-            self.skipTest(f"needs the programs and SDKs of {RELEASE}")
-        self.packages, self.released = folders[0], servers[0]
+        self.released = released_program(self, PREVIOUS_RELEASE)
+        self.packages = released_files(PREVIOUS_RELEASE)[0]
         self.cluster = self.enterContext(Cluster(3))
         self.directory = pathlib.Path(self.cluster.directory)
         self.numbers = itertools.count()
@@ -118,21 +116,12 @@ class UpgradeTest(unittest.TestCase):
                 is_over.set()
         for task in self.tasks:
             task.result()
-        for shard in range(2):
-            wait_until(lambda: self.are_equal(f"trips:{shard}"), f"equal replicas of shard {shard}")
+        self.assertLessEqual({"trips:0", "trips:1"}, wait_for_equal_replicas(self.cluster.nodes))
 
     def wait_for_runs(self):
         wanted = len(self.started) + 12
         wait_until(lambda: [task.result() for task in self.tasks if task.done()]
                    or len(self.started) >= wanted, "more runs")
-
-    def are_equal(self, group):
-        shown = [node.get_json(f"/admin/v1/groups/{group}/content") for node in self.cluster.nodes]
-        return all(shown) and len({(each["index"], each["hash"]) for each in shown}) == 1
-
-    def levels(self):
-        return {group["level"] for node in self.cluster.nodes
-                for group in node.get_json("/admin/v1/groups")["groups"]}
 
     def replace_nodes(self, program, *flags):
         for node in self.cluster.nodes:
@@ -141,7 +130,7 @@ class UpgradeTest(unittest.TestCase):
                 node.program, node.flags = program, list(flags)
                 node.start()
                 self.cluster.wait_ready()
-        self.assertEqual(self.levels(), {LEVEL})
+        wait_for_level(self.cluster.nodes, OLDEST_LIVE_LEVEL)
 
     def step_keys(self):
         keys = collections.defaultdict(set)
@@ -165,14 +154,14 @@ class UpgradeTest(unittest.TestCase):
         for node in self.cluster.nodes:
             node.program = self.released
         self.cluster.start()
-        wait_until(lambda: self.levels() == {LEVEL}, "the release's level")
+        wait_for_level(self.cluster.nodes, OLDEST_LIVE_LEVEL)
         workers = [self.start_worker(is_released=True) for _ in range(2)]
-        self.replace_nodes(None, "--level-max", str(LEVEL))
+        self.replace_nodes(None, *HELD)
         self.replace_nodes(self.released)
-        self.replace_nodes(None, "--level-max", str(LEVEL))
+        self.replace_nodes(None, *HELD)
         with self.load():
             ctl_json(self.cluster.endpoints(), "finish-upgrade")
-            wait_until(lambda: min(self.levels()) > LEVEL, "the new level")
+            wait_for_level(self.cluster.nodes)
         for run in self.parked[:6]:
             self.finish(run)
         for worker in workers:
