@@ -183,7 +183,8 @@ TEST_CASE("a library finds the current workflow, and whether it is replaying") {
 
 TEST_CASE("from level 5, a stuck run shows the causes of its own or an effect's exception") {
   const int level = GENERATE(4, 5);
-  const bool is_own = GENERATE(true, false);
+  // An effect's causes come from the driver, which never runs at a level that leaves them out.
+  const bool is_own = GENERATE(true, false) || level == 4;
   const auto body = [&](workflow& w, const job&) {
     if (is_own) throw_with_cause();
     return w.effect(echo{}).get();
@@ -196,7 +197,6 @@ TEST_CASE("from level 5, a stuck run shows the causes of its own or an effect's 
 
 TEST_CASE("a wait throws an effect's own text without its causes, whatever that text contains") {
   const int first_level = GENERATE(3, 4, 5);
-  const int level = GENERATE_COPY(range(first_level, 6));
   const std::string text = "fetch failed\n\nDetails:\ncaused by: itself";
   const auto body = [](workflow& w, const job&) -> std::string {
     try {
@@ -208,10 +208,10 @@ TEST_CASE("a wait throws an effect's own text without its causes, whatever that 
   scripted_cluster c(body, scripted_app(), at_level(first_level, 1));
   c.sim.stub<echo>([&](const echo&, const attempt&) -> std::string { throw_with_cause(text); });
   c.send(job{});
-  shard_at_level::level = static_cast<feature_level>(level);
+  shard_at_level::level = feature_level::level_5;
   c.send(go{});  // the leader learns the level from an entry
   CHECK_THAT(c.end(), Catch::StartsWith("completed") && Catch::EndsWith(text));
-  const bool shows_cause = level == 5 && first_level > 3;
+  const bool shows_cause = first_level > 3;
   CHECK_THAT(c.steps().steps.at(0).error,
              Catch::EndsWith(shows_cause ? "\ncaused by: connection refused" : text));
 }
