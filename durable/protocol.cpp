@@ -9,6 +9,7 @@
 
 #include "codec/big_endian.hpp"
 #include "codec/feature.hpp"
+#include "codec/utf8.hpp"
 #include "durable/app_definition.hpp"
 #include "durable/protocol_fields.hpp"
 
@@ -521,12 +522,7 @@ std::string_view name_of(pause_reason reason) {
 
 error as_final(error failure) {
   if (failure.code < error_code::unknown_group) failure.code = error_code::refused;
-  if (failure.message.size() > error_message_bytes_max) {
-    auto size = error_message_bytes_max;
-    // Do not split a UTF-8 sequence.
-    while (size > 0 && (static_cast<unsigned char>(failure.message[size]) & 0xc0U) == 0x80U) --size;
-    failure.message.resize(size);
-  }
+  failure.message.resize(codec::cut_text(failure.message, error_message_bytes_max).size());
   failure.leader.clear();
   return failure;
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "codec/checksum.hpp"
+#include "codec/utf8.hpp"
 #include "durable/effects/failure_facts.hpp"
 #include "durable/effects/retry_stop.hpp"
 #include "durable/ownership.hpp"
@@ -48,9 +49,7 @@ std::uint64_t with_jitter(std::uint64_t pause_ms, const effect_options& options,
 
 /// Does not split a UTF-8 sequence.
 std::string start_of_error(const std::string& message) {
-  auto size = std::min(message.size(), last_error_bytes_max);
-  while (size > 0 && (static_cast<unsigned char>(message[size]) & 0xc0U) == 0x80U) --size;
-  return message.substr(0, size);
+  return std::string(codec::cut_text(message, last_error_bytes_max));
 }
 
 std::uint64_t effect_id_in(const std::string& request) {
