@@ -53,7 +53,10 @@ struct reconciled_group : scripted_group {
     restored.last = restored.applied = point.index;
     writer->load = actors::loaded_member{{}, std::move(restored), data};
     waker.start(*t.system, node);
+    has_level = false;  // the leader appends the entry itself
     start();
+    // A restarted replica campaigns only once it knows what its peers have committed.
+    for (const std::uint64_t peer : {2U, 3U}) from(peer, point.term, raft::commit_response{});
     term = lead();
     run_for(200ms);
     REQUIRE(status().level == codec::oldest_live_level);
