@@ -149,7 +149,11 @@ void node::internals::watch_handshakes(actors::peer_link_options& link) {
     *has_responded = true;
     auto rejected = nodes->admit({peer, reply.birth, reply.level, reply.lineage});
     if (!rejected) return true;
-    if (nodes->fenced_by().is_none()) actors::log_error("{}", rejected->message);
+    if (rejected->reason == groups::rejection_reason::old_level) {
+      actors::log_warning("{}", rejected->message);  // a warning is not repeated at each attempt
+    } else if (nodes->fenced_by().is_none()) {
+      actors::log_error("{}", rejected->message);
+    }
     reject(std::move(*rejected));
     return false;
   };

@@ -43,22 +43,22 @@ std::string refusal_of(const std::string& record) {
 TEST_CASE("every type of entry survives its encoding and comes back with its checksum") {
   for (const auto& e : {samples::no_op_entry(6, 11), samples::make_entry(7, 12, "payload"),
                         samples::configuration_entry(7, 13), samples::bundle_entry(7, 14)}) {
-    const auto decoded = codec::decode_entry(raft::bytes(codec::encode_entry(*e)));
+    const auto decoded = codec::decode_entry(raft::bytes(samples::encoded(*e)));
     REQUIRE(decoded.has_value());
     raft::entry expected = *e;
     expected.checksum = codec::checksum_of(*e);
     CHECK(**decoded == expected);
-    CHECK(codec::encode_entry(**decoded) == codec::encode_entry(*e));
+    CHECK(samples::encoded(**decoded) == samples::encoded(*e));
   }
 }
 
 TEST_CASE("the bytes of an entry are what they have always been") {
   // On the wire and on disk: do not change.
-  CHECK(samples::to_hex(codec::encode_entry(*samples::no_op_entry(6, 11))) ==
+  CHECK(samples::to_hex(samples::encoded(*samples::no_op_entry(6, 11))) ==
         "9601060b01cfe8408bbd8b72ec9ac400");
-  CHECK(samples::to_hex(codec::encode_entry(*samples::make_entry(7, 12, "payload"))) ==
+  CHECK(samples::to_hex(samples::encoded(*samples::make_entry(7, 12, "payload"))) ==
         "9601070c02cf5ea5d11b38ccf134c4077061796c6f6164");
-  CHECK(samples::to_hex(codec::encode_entry(*samples::configuration_entry(7, 13))) ==
+  CHECK(samples::to_hex(samples::encoded(*samples::configuration_entry(7, 13))) ==
         "9701070d03cf8aa168e9d5821f8bc40377687995930102cd012c9201ce00011170910991ce00011170c3");
 }
 
@@ -87,7 +87,7 @@ TEST_CASE("the checksum of an entry is the documented one and covers every field
 TEST_CASE("a bundle has the documented bytes and checksum") {
   // On the wire and on disk: do not change.
   const auto e = samples::bundle_entry(7, 14);
-  CHECK(samples::to_hex(codec::encode_entry(*e)) ==
+  CHECK(samples::to_hex(samples::encoded(*e)) ==
         "9702070e02cf" + samples::to_hex(big_endian(documented_checksum(*e))) +
             "c409"
             "000161"
@@ -101,23 +101,23 @@ TEST_CASE("a leap has the documented bytes and checksum, and no data") {
   raft::entry e = *samples::no_op_entry(7, 14);
   e.type = raft::entry_type::leap;
   e.count = 1ULL << 50U;
-  const auto record = codec::encode_entry(e);
+  const auto record = samples::encoded(e);
   CHECK(samples::to_hex(record) == "9702070e09cf" +
                                        samples::to_hex(big_endian(documented_checksum(e))) +
                                        "c400cf0004000000000000");
   CHECK(codec::decode_entry(raft::bytes(record)).value()->count == e.count);
   e.count = raft::adopted_number_limit;
-  CHECK(refusal_of(codec::encode_entry(e)).starts_with("entry.count"));
+  CHECK(refusal_of(samples::encoded(e)).starts_with("entry.count"));
   e.count = 2;
   e.data = raft::bytes(std::string(4, '\0'));
-  CHECK(refusal_of(codec::encode_entry(e)).starts_with("entry.count"));
+  CHECK(refusal_of(samples::encoded(e)).starts_with("entry.count"));
 }
 
 TEST_CASE("a bundle whose count or type does not fit its data is rejected") {
   const auto refusal_with = [](auto change) {
     raft::entry e = *samples::bundle_entry(7, 14);
     change(e);
-    return refusal_of(codec::encode_entry(e));
+    return refusal_of(samples::encoded(e));
   };
   CHECK(refusal_with([](raft::entry& e) { e.count = 2; }).starts_with("entry.count"));
   CHECK(refusal_with([](raft::entry& e) { e.count = UINT32_MAX; }).starts_with("entry.count"));
@@ -141,14 +141,13 @@ TEST_CASE("in an append, the entry after a bundle follows its last index") {
 TEST_CASE("an entry keeps the checksum that it came with") {
   raft::entry e = *samples::make_entry(7, 12, "payload");
   e.checksum = 99;  // as if memory had been damaged between the socket and here
-  CHECK(refusal_of(codec::encode_entry(e)) ==
-        "entry.checksum: does not match the entry at index 12");
+  CHECK(refusal_of(samples::encoded(e)) == "entry.checksum: does not match the entry at index 12");
 }
 
 TEST_CASE("an entry with any bit flipped is refused") {
   for (const auto& e : {samples::no_op_entry(6, 11), samples::make_entry(7, 12, "payload"),
                         samples::configuration_entry(7, 13), samples::bundle_entry(7, 14)}) {
-    const std::string record = codec::encode_entry(*e);
+    const std::string record = samples::encoded(*e);
     for (std::size_t bit = 0; bit < record.size() * 8; ++bit) {
       INFO("bit " << bit);
       CHECK(refusal_of(samples::with_flipped_bit(record, bit)) != "accepted");
@@ -157,7 +156,7 @@ TEST_CASE("an entry with any bit flipped is refused") {
 }
 
 TEST_CASE("an entry cut short or with bytes behind it is refused") {
-  const std::string record = codec::encode_entry(*samples::configuration_entry(7, 13));
+  const std::string record = samples::encoded(*samples::configuration_entry(7, 13));
   for (std::size_t size = 0; size < record.size(); ++size) {
     CHECK(refusal_of(record.substr(0, size)) == "entry: msgpack: truncated");
   }
@@ -165,7 +164,7 @@ TEST_CASE("an entry cut short or with bytes behind it is refused") {
 }
 
 TEST_CASE("an entry of another version is refused by that") {
-  std::string record = codec::encode_entry(*samples::make_entry(7, 12, "payload"));
+  std::string record = samples::encoded(*samples::make_entry(7, 12, "payload"));
   record[1] = 2;
   CHECK(refusal_of(record) == "entry.version: must be 1, or 2 in a bundle");
 }
@@ -173,11 +172,11 @@ TEST_CASE("an entry of another version is refused by that") {
 TEST_CASE("only configuration entries carry a configuration, and they must") {
   raft::entry e = *samples::configuration_entry(7, 13);
   e.type = raft::entry_type::data;
-  CHECK(refusal_of(codec::encode_entry(e)) ==
+  CHECK(refusal_of(samples::encoded(e)) ==
         "entry.peers: must be present in configuration entries, and only there");
   e = *samples::make_entry(7, 13, "");
   e.type = raft::entry_type::configuration;
-  CHECK(refusal_of(codec::encode_entry(e)) ==
+  CHECK(refusal_of(samples::encoded(e)) ==
         "entry.peers: must be present in configuration entries, and only there");
 }
 
@@ -187,15 +186,14 @@ TEST_CASE("the entry of a level has the bytes that it has always had") {
       *samples::make_entry(7, 12, codec::encode_agreement({codec::group_level::level_1, 7}));
   e.type = raft::entry_type::level;
   CHECK(samples::to_hex(e.data.view()) == "920107");
-  CHECK((*codec::decode_entry(raft::bytes(codec::encode_entry(e))))->type ==
-        raft::entry_type::level);
+  CHECK((*codec::decode_entry(raft::bytes(samples::encoded(e))))->type == raft::entry_type::level);
   CHECK(*codec::decode_agreement("\x92\x01\x07") ==
         codec::agreement{codec::group_level::level_1, 7});
   CHECK(codec::decode_agreement("\x92\x09\x07").error().what == "agreement.level: 9, at most 8");
 }
 
 TEST_CASE("the payload of an entry from disk lies in the record that was read") {
-  raft::bytes record(codec::encode_entry(*samples::make_entry(7, 12, "payload")));
+  raft::bytes record(samples::encoded(*samples::make_entry(7, 12, "payload")));
   const char* const begin = record.view().data();
   const char* const end = begin + record.size();
   const auto decoded = codec::decode_entry(record);

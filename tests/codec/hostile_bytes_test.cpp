@@ -33,7 +33,7 @@ std::vector<decoder> every_decoder() {
   std::vector<decoder> all = {
       {"entry",
        [](const std::string& b) { return refusal_in(codec::decode_entry(raft::bytes(b))); },
-       codec::encode_entry(*samples::configuration_entry(7, 13))},
+       samples::encoded(*samples::configuration_entry(7, 13))},
       {"configuration",
        [](const std::string& b) { return refusal_in(codec::decode_configuration(b)); },
        codec::encode_configuration(samples::joint_configuration())},

@@ -96,6 +96,12 @@ inline std::string encoded(const raft::message& m, raft::group_id group = raft::
   return out;
 }
 
+inline std::string encoded(const raft::entry& e) {
+  std::string out;
+  codec::append_entry(e, out);
+  return out;
+}
+
 inline std::string encoded(const codec::request& r) {
   std::string out;
   codec::append_request(r, out);

@@ -69,7 +69,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto [form, rest] = fuzz::split_form<fuzz::entry_form>(fuzz::view_of(data, size));
   switch (form) {
     case fuzz::entry_form::entry:
-      fuzz::demand_form(rest, decode_entry, codec::encode_entry);
+      fuzz::demand_form(rest, decode_entry, [](const raft::entry& e) {
+        std::string record;
+        codec::append_entry(e, record);
+        return record;
+      });
       break;
     case fuzz::entry_form::configuration:
       fuzz::demand_form(rest, codec::decode_configuration, codec::encode_configuration);

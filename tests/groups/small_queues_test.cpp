@@ -95,6 +95,8 @@ TEST_CASE("with every queue two long a node that was away still catches up", "[t
   const auto away = c.follower();
   c.stop(away);
   const auto at = c.await_leader();
+  // The leader's first entry and the level entry fill its queue until they are committed.
+  REQUIRE(c.t.pass_until([&] { return c.status(at).level == codec::oldest_live_level; }));
   for (int i = 1; i <= 100; ++i) {
     c.propose(at, std::to_string(i));
     REQUIRE(c.t.pass_until([&] { return c.heard.size() == static_cast<std::size_t>(i); }));

@@ -56,7 +56,7 @@ double file_rate(std::uint64_t count, bool preallocated) {
   for (; seconds_since(start) < seconds_each; ++batches) {
     std::string bytes;
     for (const auto& e : batch_of(1 + batches * count, count).entries) {
-      bytes += codec::encode_entry(*e);
+      codec::append_entry(*e, bytes);
     }
     REQUIRE(::write(file, bytes.data(), bytes.size()) == static_cast<ssize_t>(bytes.size()));
     REQUIRE(::fdatasync(file) == 0);
