@@ -79,10 +79,10 @@ void write_messages(const seeds& to) {
 
 void write_entries(const seeds& to) {
   using form = fuzz::entry_form;
-  to.add("no_op", form::entry, codec::encode_entry(*samples::no_op_entry(6, 11)));
-  to.add("data", form::entry, codec::encode_entry(*samples::make_entry(7, 12, "payload")));
-  to.add("bundle", form::entry, codec::encode_entry(*samples::bundle_entry(7, 14)));
-  to.add("peers", form::entry, codec::encode_entry(*samples::configuration_entry(7, 13)));
+  to.add("no_op", form::entry, samples::encoded(*samples::no_op_entry(6, 11)));
+  to.add("data", form::entry, samples::encoded(*samples::make_entry(7, 12, "payload")));
+  to.add("bundle", form::entry, samples::encoded(*samples::bundle_entry(7, 14)));
+  to.add("peers", form::entry, samples::encoded(*samples::configuration_entry(7, 13)));
   to.add("configuration", form::configuration,
          codec::encode_configuration(samples::joint_configuration()));
   to.add("session", form::session, codec::encode_session({5, 3, 2, 1'700'000'000'000, 0}, "data"));
