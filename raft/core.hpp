@@ -283,6 +283,8 @@ class core {
   [[nodiscard]] log_index first() const { return log_.first(); }
   /// The configuration in force.
   [[nodiscard]] const configuration& peers() const { return configurations_.latest(); }
+  /// None if the log does not hold that entry. For the checks of invariants.
+  [[nodiscard]] std::optional<term> term_at(log_index index) const { return log_.term_at(index); }
 
  private:
   // Each concern has a file of its own, the public calls that belong to it included.

@@ -247,15 +247,16 @@ class PlacedRepetitionTest(unittest.TestCase):
         file = f"{old.directory}/backup"
         old.ctl("backup", "--group", "bank", file)
         old.kill_all()
-        cluster = self.enterContext(ShardedCluster(3, 2))
+        cluster = self.enterContext(ShardedCluster(5, 2))
         cluster.start()
-        cluster.enable_placement(replicas=1)
+        cluster.enable_placement()
         cluster.wait_settled()
         cluster.ctl("restore", file)
         holders = [each["voters"] for each in cluster.wait_converged()["groups"]
                    if each["name"].startswith("bank:")]
         self.assertNotEqual(*holders)
-        cluster.node(holders[0][0]).kill()
+        for voter in holders[0]:
+            cluster.node(voter).kill()
         wait_until(lambda: cluster.try_ctl("rescue", "--yes", "--recreate-empty").returncode == 0,
                    "a rescue")
         cluster.wait_ready(cluster.running())

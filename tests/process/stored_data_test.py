@@ -32,6 +32,12 @@ def lose_state(node):
     shutil.rmtree(node.data / "state")
 
 
+def levels_with_data(node):
+    """A group that the first release did not have is founded only once all nodes run."""
+    groups = node.get_json("/admin/v1/groups")["groups"]
+    return {group["level"] for group in groups if group["applied"] > 0}
+
+
 def get(node, target):
     def attempt():
         response = request(node, "GET", target)
@@ -89,7 +95,8 @@ class StoredDataTest(unittest.TestCase):
         for node in early:
             node.start()
         cluster.wait_ready(early)
-        wait_for_level(early, OLDEST_LIVE_LEVEL)
+        for node in early:
+            wait_until(lambda at=node: levels_with_data(at) == {OLDEST_LIVE_LEVEL}, "the level")
         ctl_json(early[0].http_address, "kv", "put", "missed", "by the late node")
         lose(late)
         late.start()

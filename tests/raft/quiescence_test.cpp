@@ -55,7 +55,7 @@ TEST_CASE("a proposal wakes a silent group") {
 
 TEST_CASE("a follower that is awake wakes the leader, which is heard before it is replaced") {
   auto c = silent_cluster();
-  c[2]->wake();
+  c[2]->unreachable(node_id{3});
   c[2]->tick(25);
   c.settle();
   c[1]->tick(1);
@@ -77,7 +77,7 @@ TEST_CASE("a silent group replaces a leader that is known to be gone") {
 TEST_CASE("a woken leader finds out anew whether a quorum is there") {
   auto c = silent_cluster();
   c.isolate(1);
-  c[1]->wake();
+  c[1]->unreachable(node_id{2});
   c[1]->tick(10);
   c.settle();
   CHECK(c[1]->soft().role == role::follower);

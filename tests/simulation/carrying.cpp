@@ -160,7 +160,7 @@ void world::on_unreachable(node& n, raft::node_id peer) {
     } else if (plan_.tells_unreachable) {
       m->core->unreachable(peer);
     } else {
-      m->core->wake();
+      m->core->unreachable(m->core->status().self);  // that ends only its quiescence
     }
     after_input(*m);
   }

@@ -133,7 +133,7 @@ void forget_leader(stage& s, command& c) {
 void wake(stage& s, command& c) {
   const auto id = c.take_id();
   c.finish();
-  s.running(id).wake();
+  s.running(id).unreachable(s.running(id).status().self);  // that ends only its quiescence
   s.after_input(s.at(id));
 }
 
