@@ -29,11 +29,6 @@ constexpr std::size_t barriers_in_flight_max = 256;
 /// `needs_all`, a kind's group may lack a leader, and any replica may be loading.
 error await_committed_state(node& on, std::span<const group_entry_ptr> replicas,
                             clock::time_point end, bool needs_all) {
-  const auto left = std::chrono::ceil<std::chrono::milliseconds>(end - clock::now());
-  std::vector<awaited<result>> barriers(replicas.size());
-  for (std::size_t i = 0; i < replicas.size(); ++i) {
-    on.inside().backend->barrier(replicas[i]->exact_name(), left, true, barriers[i].taker());
-  }
   error why;
   const auto fail = [&why](const group_entry& group, const std::string& cause) {
     why = {error_code::no_leader,
@@ -41,11 +36,21 @@ error await_committed_state(node& on, std::span<const group_entry_ptr> replicas,
            {}};
   };
   std::map<raft::group_id, raft::log_index> behind;
-  for (std::size_t i = 0; i < replicas.size(); ++i) {
-    const auto read = barriers[i].wait(raft::unexpected(no_response()), left);
-    if (read) behind.emplace(replicas[i]->id(), read->index);
-    if (!read && (needs_all || !replicas[i]->is_of_kind()))
-      fail(*replicas[i], read.error().message);
+  // A barrier fails at once while its group elects a leader, as it does just after a restore.
+  for (std::vector asked(replicas.begin(), replicas.end()); !asked.empty();) {
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(end - clock::now());
+    std::vector<awaited<result>> barriers(asked.size());
+    for (std::size_t i = 0; i < asked.size(); ++i) {
+      on.inside().backend->barrier(asked[i]->exact_name(), left, true, barriers[i].taker());
+    }
+    for (auto barrier = barriers.begin(); const auto& replica : std::exchange(asked, {})) {
+      const auto read = (barrier++)->wait(raft::unexpected(no_response()), left);
+      if (read) behind.emplace(replica->id(), read->index);
+      if (read || (!needs_all && replica->is_of_kind())) continue;
+      const bool has_time = clock::now() + (2 * committed_state_poll) < end;
+      has_time ? asked.push_back(replica) : fail(*replica, read.error().message);
+    }
+    if (!asked.empty()) std::this_thread::sleep_for(committed_state_poll);
   }
   // Also if a group without a leader has used up the time.
   end = std::max(end, clock::now() + (committed_state_timeout / 4));

@@ -377,6 +377,7 @@ class restore_run {
         {backup_, endpoint_, saved_, read_, !optional_.empty() || has_placeholder() || has_kinds()},
         [this] { log_in_again(); });
     if (!check.left_out.empty()) left_out_ = check.left_out;
+    if (!check.failed.empty()) summary = "partly restored";
     summary += check.verified ? "; every endpoint has these hashes" : "; not verified";
     auto more = json::object();
     if (check.verified && !check.written.empty()) {
@@ -455,7 +456,7 @@ class restore_run {
         report.add(name, groups::job_outcome::failed, check.failed.at(name));
       } else if (check.warned.contains(name)) {
         report.add(name, groups::job_outcome::warned,
-                   "a voter is down, and gets the restored state when it returns");
+                   "a voter was down, and gets the restored state when it returns");
       } else {
         report.add(name, skipped.contains(name) ? groups::job_outcome::removed
                                                 : groups::job_outcome::done);
