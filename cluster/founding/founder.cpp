@@ -250,8 +250,9 @@ std::map<raft::node_id, obstacle> founder::obstacles() const {
       continue;
     }
     const auto& theirs = peer->second.reported.deciders;
-    if (!theirs || !is_same_electorate(*theirs, deciders))
+    if (!theirs || !is_same_electorate(*theirs, deciders)) {
       found[member.id] = obstacle::other_members;
+    }
   }
   return found;
 }

@@ -130,6 +130,7 @@ TEST_CASE("a file that is missing or cut short changes nothing") {
 
 TEST_CASE("a backup names a node that has not enabled recovery") {
   cluster c(2);
+  c.await_leader();  // a backup examines the nodes that it reaches
   const backup_path file;
   CHECK(back_up(c.at(1), file.path).message == "node 2 has not called enable_recovery()");
 }

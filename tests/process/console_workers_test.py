@@ -183,8 +183,7 @@ class ConsoleWorkersTest(ActorsCase):
         step = {"handlers": {"run": {"kind": "internal"}}}
         app = run_requests_test.APP
         self.register("trips", "w", app | {"actors": {
-            "trip": app["actors"]["order"], "trip_step": step, "dance_step": step,
-            "troupe_limit": step}})
+            "trip": app["actors"]["order"], "trip_step": step, "dance_step": step}})
         self.go("app/trips")
         self.browser.wait_text("main", label("workflows"))
         self.assertEqual(self.browser.text("select[name=type]").split(), ["dance_step", "trip"])

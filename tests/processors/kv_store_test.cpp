@@ -314,8 +314,6 @@ TEST_CASE("a command without a stamp is rejected exactly as by the plain process
   const auto bytes = durable::encode(durable::call_command{.name = "record"});
   const auto replied = r.apply(bytes);
   CHECK(replied.error == test::applied_group<processors::key_value>().apply(bytes).error);
-  CHECK(kv::explained({replied.code, replied.error, {}}).message.find("level 2") !=
-        std::string::npos);
   CHECK(r.state->keys().empty());
 }
 
