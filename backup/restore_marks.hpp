@@ -24,6 +24,8 @@ class restore_marks {
   virtual raft::expected<std::uint64_t, error> highest(const std::vector<std::string>& shards) = 0;
   /// Whether an app's only shard has a pause that a mark would keep, or an unfinished mark.
   virtual raft::expected<bool, error> needs_mark(const std::string& app) = 0;
+  /// Whether the shard has an unfinished mark.
+  virtual raft::expected<bool, error> is_restoring(const std::string& shard) = 0;
   /// May be repeated. After an error, only some of the shards may have the mark.
   virtual error mark(const std::vector<std::string>& shards, std::uint64_t number,
                      bool is_finished) = 0;

@@ -3,13 +3,17 @@
 #include <algorithm>
 #include <chrono>
 #include <future>
+#include <memory>
 
 #include "actors/logging.hpp"
 #include "backup/directory_calls.hpp"
 #include "cluster/directory/cluster_directory.hpp"
+#include "cluster/directory/level_check.hpp"
 #include "cluster/placement/planner/app_plan.hpp"
 #include "cluster/placement/wording.hpp"
+#include "cluster/planning/group_changer.hpp"
 #include "cluster/planning/kind_rules.hpp"
+#include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "node/node_internals.hpp"
 
@@ -52,6 +56,15 @@ error check_saved_zones(const placement::directory& state, const codec::backup_a
               "kind " +
               saved.name + " --zones, with those of this cluster that may hold it",
           {}};
+}
+
+std::future<error> create_restored_group(node& on, const std::string& name) {
+  codec::catalog_request request{codec::catalog_action::create, name};
+  request.is_restored = directory_supports(*on.inside().groups, codec::feature::rescue_leaps);
+  const auto done = std::make_shared<std::promise<error>>();
+  on.inside().changer->ask(request, group_creation_timeout,
+                           [done](const result& r) { done->set_value(r ? error{} : r.error()); });
+  return done->get_future();
 }
 
 }  // namespace
@@ -119,7 +132,7 @@ raft::expected<std::map<std::string, std::string>, error> create_groups(
   for (auto next = missing->begin(); next != missing->end() || !in_flight.empty();) {
     for (; next != missing->end() && in_flight.size() < creations_in_flight_max; ++next) {
       if (is_taken(next->name)) continue;
-      in_flight.emplace(next->name, on.create_group(next->name, group_creation_timeout));
+      in_flight.emplace(next->name, create_restored_group(on, next->name));
     }
     if (!pause(static_cast<std::size_t>(next - missing->begin()) - in_flight.size())) {
       return raft::unexpected(error{error_code::shutting_down, "the node is stopping", {}});

@@ -481,25 +481,22 @@ raft::expected<std::set<std::string>, std::string> restorer::finished_apps(
                : placed_->are_restored(shards, plan.origin);
   };
   const auto is_unmarked = [this](const std::string& shard) {
-    const auto is_needed = marks_->needs_mark(shard);
-    return is_needed && !*is_needed;
-  };
-  const auto may_have_run = [&](const std::string& shard) {
-    return are_restored({shard}) && is_unmarked(shard);
-  };
-  const auto is_empty = [&](const std::string& shard) {
-    return !are_restored({shard}) && objection_to_data({shard}, plan.origin).code == error_code::ok;
+    const auto is_restoring = marks_->is_restoring(shard);
+    return is_restoring && !*is_restoring;
   };
   std::set<std::string> finished;
   for (const auto& [app, shards] : apps_to_keep(plan)) {
     if (are_restored(shards)) {
       if (std::ranges::all_of(shards, is_unmarked)) finished.insert(app);
-    } else if (std::ranges::any_of(shards, may_have_run) && std::ranges::any_of(shards, is_empty)) {
+    } else if (std::ranges::any_of(shards, [&](const auto& shard) {
+                 return are_restored({shard}) && is_unmarked(shard);
+               })) {
+      // A restore removes no mark before all shards have their states, so the app may have run.
       return raft::unexpected("app " + app +
-                              " has lost a shard since this backup was restored, and its shards "
-                              "can only go back together: use " +
+                              " was restored from this backup, but not all its shards report that "
+                              "state now. If one was lost, they can only go back together: " +
                               persistence::worded("--replace", "restore_options::replace") +
-                              " to discard the data of the others");
+                              " discards the data of the others");
     }
   }
   return finished;
@@ -645,7 +642,13 @@ std::string restorer::plan_here(const std::vector<codec::backup_group>& groups,
       plan.failed[name] = std::move(why);
       continue;
     }
-    restored_group wanted{name, index_beyond(std::max(index, now->core.last), now_ms),
+    // Otherwise its first leap could pass for the restored state.
+    if (record != nullptr && record->replaces_lost) {
+      plan.failed[name] = "group " + name + " has not started yet";
+      continue;
+    }
+    const auto started = record != nullptr ? record->started.index : raft::log_index{};
+    restored_group wanted{name, index_beyond(std::max({index, now->core.last, started}), now_ms),
                           now->core.peers.voters};
     if (is_independent && !has_majority_among(wanted.voters, reached)) {
       plan.failed[name] = missing_voter({wanted}, reached);

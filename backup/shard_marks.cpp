@@ -54,6 +54,14 @@ raft::expected<bool, error> shard_marks::needs_mark(const std::string& app) {
   return needs_restore_mark(*status);
 }
 
+raft::expected<bool, error> shard_marks::is_restoring(const std::string& shard) {
+  groups::awaited<result> asked;
+  node_->group(shard).query(raft::bytes(encode(status_query{})), {mark_timeout}, asked.taker());
+  const auto status = status_in(asked, shard);
+  if (!status) return raft::unexpected(status.error());
+  return status->restore.is_restoring();
+}
+
 error shard_marks::mark(const std::vector<std::string>& shards, std::uint64_t number,
                         bool is_finished) {
   const raft::bytes command(encode(restore_command{{number, !is_finished}}));

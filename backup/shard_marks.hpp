@@ -19,6 +19,7 @@ class shard_marks final : public groups::restore_marks {
 
   raft::expected<std::uint64_t, error> highest(const std::vector<std::string>& shards) override;
   raft::expected<bool, error> needs_mark(const std::string& app) override;
+  raft::expected<bool, error> is_restoring(const std::string& shard) override;
   error mark(const std::vector<std::string>& shards, std::uint64_t number,
              bool is_finished) override;
 

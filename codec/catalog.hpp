@@ -35,7 +35,8 @@ struct catalog_request {
   std::string name{};   ///< of the group, or of the kind to list or place
   std::string after{};  ///< only to list
   std::uint32_t limit = 0;
-  kind_layout layout{};  ///< only to place
+  kind_layout layout{};      ///< only to place
+  bool is_restored = false;  ///< only to create; see placement::create_group. Never sent.
   friend bool operator==(const catalog_request&, const catalog_request&) = default;
 };
 

@@ -15,13 +15,14 @@ namespace troupe::groups {
 namespace {
 
 /// The last command after `applied`; none if there is none. An entry that was compacted or cannot
-/// be read may be one.
+/// be read may be one, and so may those before a leap, which has too many indexes to pass.
 raft::log_index last_command_in(const persistence::log_store& log, raft::group_id group,
                                 raft::log_index applied, raft::log_index last) {
   for (auto index = last; index > applied; index = previous(index)) {
     const auto read = log.read(group, index, index, 1);
     if (!read) return index;
-    if (is_command(read->front()->type)) return index;
+    const auto type = read->front()->type;
+    if (is_command(type) || type == raft::entry_type::leap) return index;
   }
   return {};
 }

@@ -47,6 +47,9 @@ std::optional<codec::feature> feature_needed_by(const placement::command& asked)
     if (adopted->app->is_kind()) return codec::feature::kinds;
     if (adopted->app->has_workers()) return codec::feature::worker_apps;
   }
+  if (const auto* made = std::get_if<placement::create_group>(&asked); made && made->is_restored) {
+    return codec::feature::rescue_leaps;
+  }
   if (std::holds_alternative<placement::begin_resharding>(asked)) return codec::feature::resharding;
   if (std::holds_alternative<placement::report_started>(asked)) {
     return codec::feature::start_records;

@@ -289,7 +289,8 @@ class group_changer::changes {
     } else if (change.is(catalog_action::create)) {
       auto voters = next_voters(std::string(codec::kind_named_by(group)));
       if (!voters) return pause(group, std::move(voters).error());
-      command = placement::create_group{group, {draw_group_id(), *std::move(voters)}};
+      command = placement::create_group{
+          group, {draw_group_id(), *std::move(voters)}, change.asked.is_restored};
     }
     commit_to(change, "the directory has not responded");
     ++in_flight_;

@@ -3,15 +3,13 @@
 // elect each other and start it again (docs/internals/placement.md). Independent of where the
 // record is kept.
 //
-// A shard may take the place of an earlier one, whose indexes clients have seen: after a rescue, or
-// if it is a kind's group, which may have been removed or be in a backup. So its log then starts
-// with a leap (raft/rescue.hpp), and only an entry after that is reported.
+// After a rescue, the shard may take the place of one that was lost with all its replicas. So its
+// log then starts with a leap (raft/rescue.hpp), and only an entry after that is reported.
 #pragma once
 
 #include <tuple>
 
 #include "actors/system_clock.hpp"
-#include "codec/feature.hpp"
 #include "groups/group_placement.hpp"
 #include "groups/index_margin.hpp"
 #include "groups/member/replica_parts.hpp"
@@ -34,7 +32,7 @@ class start_report {
   void look_again() {
     is_awaited_ = plan_ != nullptr && plan_->awaits_start();
     holds_requests_ = holds_requests_ && is_awaited_;
-    first_index_ = raft::log_index{is_awaited_ && may_have_predecessor() ? index_margin : 1};
+    first_index_ = raft::log_index{is_awaited_ && plan_->follows_rescue() ? index_margin : 1};
   }
   [[nodiscard]] bool holds_requests() const { return holds_requests_; }
 
@@ -60,12 +58,6 @@ class start_report {
   }
 
  private:
-  [[nodiscard]] bool may_have_predecessor() const {
-    return plan_->follows_rescue() ||
-           (replica_.spec.is_of_kind &&
-            supports(replica_.facts().nodes->agreed(), codec::feature::rescue_leaps));
-  }
-
   const replica_parts& replica_;
   membership_plan* plan_;
   bool is_awaited_ = false;

@@ -140,19 +140,6 @@ TEST_CASE("a session of a removed group does not reach its successor") {
   CHECK(text_of(fresh.propose("1").get()) == "1");
 }
 
-TEST_CASE("a group uses no index of a removed group of its name") {
-  tenant_cluster c(3);
-  const auto index_of_write = [&] {
-    c.create("tenant:a");
-    return c.at(1).group("tenant:a").propose("1").get().value().index;
-  };
-  REQUIRE(eventually(
-      [&] { return c.at(1).inside().facts->nodes->agreed() == codec::newest_group_level; }));
-  const auto before = index_of_write();
-  REQUIRE(c.at(1).catalog().remove_group("tenant:a").get().code == error_code::ok);
-  CHECK(index_of_write() > before);
-}
-
 TEST_CASE("changes of one name take effect in the order of their calls") {
   tenant_cluster c(3);
   std::vector<std::future<error>> changes;

@@ -3,11 +3,12 @@
 import pathlib
 import unittest
 
+import file_gate
 from actor_routes_test import AUTH, request
 from cluster import Cluster
-from ctl import ctl, ctl_json
+from ctl import ctl, ctl_json, start_ctl
 from programs import program
-from waiting import wait_until
+from waiting import PATIENCE_S, wait_until
 
 GROUPS = "/admin/v1/groups/"
 LIST = "/admin/v1/kinds/tenant/groups"
@@ -172,6 +173,27 @@ class RecoveryTest(KindsCase):
             self.assert_filled(new, names)
             self.ctl(new, "group", "create", "tenant:later")
             new.kill_all()
+
+    def test_a_group_that_a_restore_creates_issues_no_saved_index_while_it_is_empty(self):
+        old = self.start(1)
+        name, = self.fill(old, 1)
+        saved = old.nodes[0].group(name)["applied"]
+        path, _ = self.back_up(old)
+        new = self.enterContext(Cluster(1))
+        node = new.nodes[0]
+        node.program = program("tenants")
+        file_gate.prepare(node)
+        new.start()
+        with file_gate.Gate(node, lambda one: "incoming/plan" in one.path) as gate:
+            run = self.enterContext(start_ctl(node.http_address, "restore", "--replace", path))
+            self.addCleanup(run.kill)
+            wait_until(lambda: not gate.waiting.empty(), "the plan")
+            self.assertEqual(request(node, "POST", f"{GROUPS}{name}/command", "early").body, b"1")
+            early = node.group(name)["applied"]
+        self.assertEqual(run.wait(PATIENCE_S), 0)
+        self.assertLess(saved, early)
+        self.assertLess(early, node.group(name)["applied"])
+        self.assert_filled(new, [name])
 
     def test_one_tenant_is_saved_and_restored_alone(self):
         cluster = self.start(1)

@@ -152,6 +152,7 @@ outcome apply(directory& state, const entry_stamp& entry, const create_group& as
   }
   auto& group = insert_group(state, asked.group.id, asked.name, kind);
   found_group(state, group, asked.group.voters, entry.position);
+  group.replaces_lost = asked.is_restored;
   return {};
 }
 

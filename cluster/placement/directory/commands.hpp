@@ -59,6 +59,8 @@ struct create_app {
 struct create_group {
   std::string name;
   new_group group;
+  /// A restore creates it, so it must not use the indexes of the saved group. From level 8.
+  bool is_restored = false;
 };
 
 /// Records a group's actual configuration as its desired placement. For a group that the directory

@@ -151,7 +151,7 @@ struct group_record {
   /// Of a shard, from feature level 7: a committed entry of its log. Every later leader has that
   /// entry, so an empty replica supports no candidate without it. Zero until a leader reports one.
   raft::log_position started{};
-  /// From feature level 8, until it has started: a rescue has created it in place of a lost group.
+  /// From feature level 8, until it has started: a rescue or a restore has created it.
   bool replaces_lost = false;
 
   /// Whether the directory places it. That includes the groups of kinds.

@@ -42,6 +42,7 @@ void fields(auto& f, codec::is<create_app> auto& m) {
 void fields(auto& f, codec::is<create_group> auto& m) {
   f("name", m.name, name_rule);
   f("group", m.group);
+  f("is_restored", m.is_restored, trailing_rule{});
 }
 
 struct adopted_app_rule {

@@ -64,6 +64,9 @@ TEST_CASE("each directory command has fixed bytes, and no prefix of them decodes
       CHECK_FALSE(decode_entry(bytes.substr(0, size)));
     }
   }
+  const auto restored = encode_entry(5, create_group{"g", {group_9, ids({1})}, true});
+  CHECK(hex_of(restored) == "960505a167099101c3");
+  CHECK(std::get<create_group>(decode_entry(restored).value().command).is_restored);
   CHECK(hex_of(encode_rejection({rejection_code::move_limit, node_3, group_9})) == "93190309");
 }
 
