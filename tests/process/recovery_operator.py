@@ -358,7 +358,8 @@ class Operator:
 
     def wait_suspended(self, faulty):
         """Until each of these nodes has a suspended replica, or is no voter of that group. A new
-        learner may never get the entry, because a suspended leader sends no snapshot."""
+        learner may never get the entry, because a suspended leader sends no snapshot, or may get a
+        healthy leader's snapshot from after it."""
         def suspended():
             found = self.suspensions()
             if not found:
@@ -366,7 +367,8 @@ class Operator:
             group, problem = next(iter(found.values()))
             shown = self.cluster.replicas(next(iter(found))).get(group)
             voters = shown and {each["id"] for each in shown["members"] if each["voter"]}
-            pending = [node for node in faulty if node not in found]
+            pending = [node for node in faulty if node not in found and problem["index"] >
+                       self.cluster.replicas(node).get(group, {}).get("applied", 0)]
             return voters and all(node.id not in voters for node in pending) and (group, problem)
 
         return wait_until(suspended, "the faulty replicas are suspended", poll_s=POLL_S)
