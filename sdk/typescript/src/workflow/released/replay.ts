@@ -9,7 +9,7 @@ import type { Actor } from "../../actor.js";
 import { Cancelled, Reject, StepFailed, StepUncertain } from "../../errors.js";
 import type { Codec } from "../../values/codec.js";
 import { isPlainObject, parseJson } from "../../values/json.js";
-import { readUntyped, writeUntyped } from "../../values/tagged.js";
+import { readUntyped, writeExactly } from "../../values/tagged.js";
 import { checkKey, checkReceiver, milliseconds } from "../../worker/context.js";
 import { describe } from "../../worker/location.js";
 import type { Workflow } from "../../workflow.js";
@@ -365,7 +365,7 @@ export class Replay {
     const { find } = this.#options;
     if (find?.number === step.number && !this.#ending) {
       this.#ending = { kind: "waiting", text: "" };
-      const encode = (result: unknown): string => codec?.encode(result) ?? writeUntyped(result);
+      const encode = (result: unknown): string => codec?.encode(result) ?? writeExactly(result);
       const action = (): unknown => (fn as (...args: unknown[]) => unknown)(...args);
       this.#isInEffect = true;
       find.found({ name, action, options, encode });
