@@ -56,10 +56,13 @@ link_server_with_pkg_config() {
 
 # No example links troupe::server.
 link_server_with_cmake() {
-  mkdir "$WORK/server" && cp "$ROOT/apps/trouped_main.cpp" "$WORK/server" &&
+  mkdir "$WORK/server" &&
+    printf '%s\n' '#include <troupe/server.hpp>' \
+      'int main(int argc, char** argv) { return troupe::server().run(argc, argv); }' \
+      >"$WORK/server/main.cpp" &&
     printf '%s\n' 'cmake_minimum_required(VERSION 3.25)' 'project(server LANGUAGES CXX)' \
       'find_package(troupe 0.1 REQUIRED COMPONENTS server)' \
-      'add_executable(server trouped_main.cpp)' \
+      'add_executable(server main.cpp)' \
       'target_link_libraries(server PRIVATE troupe::server)' >"$WORK/server/CMakeLists.txt" &&
     cmake -S "$WORK/server" -B "$WORK/server/build" -G Ninja -DCMAKE_PREFIX_PATH="$PREFIX" &&
     cmake --build "$WORK/server/build" && "$WORK/server/build/server" --help | grep -i nacos
@@ -193,7 +196,7 @@ done
 check "build a server with find_package" link_server_with_cmake
 check "build counter with pkg-config" build_with_pkg_config
 check "build a server with pkg-config" \
-  link_server_with_pkg_config troupe-server "$ROOT/apps/trouped_main.cpp"
+  link_server_with_pkg_config troupe-server "$WORK/server/main.cpp"
 check "build a server without Nacos with pkg-config" \
   link_server_with_pkg_config troupe-server-core "$WORK/tags/main.cpp"
 check "only caf.hpp of the public headers includes CAF, Boost or RocksDB" public_headers_are_light
