@@ -54,13 +54,16 @@ class UnreliableAgency(Agency):
             self.requests += 1
             is_lost = self.requests % 50 == 0 and self.attempts[key] == 1
             if self.hold_from is not None and self.requests >= self.hold_from:
-                self.held.append(key)
+                # After a cancellation, the next leader undoes an effect instead of repeating it.
+                if not form["trip"].startswith("cancelled"):
+                    self.held.append(key)
                 self.changed.wait_for(lambda: self.hold_from is None, PATIENCE_S)
         return (503, "") if is_lost else response
 
     @contextlib.contextmanager
     def holding(self, after):
-        """Yields the keys whose responses wait, from that many further requests on."""
+        """Holds the responses from that many further requests on, and yields the keys that the next
+        leader must repeat."""
         with self.changed:
             self.hold_from, self.held = self.requests + after, []
         try:
