@@ -1,5 +1,7 @@
 #include "cluster/placement/planner/node_checks.hpp"
 
+#include <map>
+
 #include "cluster/placement/directory/move_limits.hpp"
 #include "cluster/placement/planner/load_table.hpp"
 #include "cluster/placement/planner/voter_choice.hpp"
@@ -7,14 +9,34 @@
 namespace troupe::placement {
 namespace {
 
-std::vector<wait> cluster_obstacles(const directory& state) {
+std::vector<wait> cluster_obstacles(const directory& state, const node_record& draining) {
   if (state.mode == placement_mode::disabled) return {{wait_reason::placement_disabled, {}, {}}};
   if (state.mode == placement_mode::paused) return {{wait_reason::placement_paused, {}, {}}};
-  if (is_half_down(state)) return {{wait_reason::half_down, {}, {}}};
+  if (is_half_down(state) && !draining.is_given_up()) return {{wait_reason::half_down, {}, {}}};
   return {};
 }
 
 }  // namespace
+
+std::optional<std::vector<set_down>> health_changes(const directory& state,
+                                                    const cluster_reports& reports) {
+  std::size_t reporters = 0;
+  std::map<node_id, std::size_t> complaints;
+  for (const auto& [id, report] : reports.nodes) {
+    if (!state.nodes.contains(id)) continue;
+    ++reporters;
+    for (const node_id other : report.unreachable) ++complaints[other];
+  }
+  std::size_t expected = 0;
+  std::vector<set_down> changes;
+  for (const auto& [id, node] : state.nodes) {
+    const bool is_down = 2 * complaints[id] > reporters;
+    if (!is_down || !node.is_draining || reports.nodes.contains(id)) ++expected;
+    if (is_down != node.is_down()) changes.push_back({id, is_down});
+  }
+  if (2 * reporters <= expected) return std::nullopt;
+  return changes;
+}
 
 raft::expected<drain_status, rejection> check_drain(const directory& state,
                                                     const cluster_reports& reports, node_id node,
@@ -22,10 +44,15 @@ raft::expected<drain_status, rejection> check_drain(const directory& state,
   if (!state.nodes.contains(node)) {
     return raft::unexpected{rejection{rejection_code::unknown_node, node, {}}};
   }
-  drain_status status;
-  status.obstacles = cluster_obstacles(state);
   auto assumed = state;
-  assumed.nodes.at(node).is_draining = true;
+  auto& draining = assumed.nodes.at(node);
+  draining.is_draining = true;
+  // The planner may be able to record these only once the node is draining.
+  for (const auto& change : health_changes(assumed, reports).value_or(std::vector<set_down>{})) {
+    if (change.is_down) assumed.nodes.at(change.node).down_since_ms = now_ms;
+  }
+  drain_status status;
+  status.obstacles = cluster_obstacles(assumed, draining);
   load_table table(assumed, reports, now_ms);
   for (const auto& group : table.groups()) {
     const auto& record = *group.record;

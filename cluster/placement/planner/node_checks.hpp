@@ -1,9 +1,10 @@
-// node_checks: whether an operator can drain a node, and if not, why. Changes nothing, and is
+// node_checks: which nodes are down, and whether an operator can drain one. Changes nothing, and is
 // independent of the move limits.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <vector>
 
 #include "cluster/placement/directory/records.hpp"
@@ -13,6 +14,12 @@
 #include "raft/expected.hpp"
 
 namespace troupe::placement {
+
+/// The records that the reports contradict, or nullopt unless more than half of the nodes have
+/// reported. No report is expected from a node that is draining and unreachable: the operator has
+/// given it up.
+std::optional<std::vector<set_down>> health_changes(const directory& state,
+                                                    const cluster_reports& reports);
 
 struct drain_status {
   std::size_t groups_left = 0;  ///< shards that count on the node, and other groups it may vote in

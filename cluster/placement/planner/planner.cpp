@@ -5,28 +5,12 @@
 
 #include "cluster/placement/planner/app_plan.hpp"
 #include "cluster/placement/planner/load_table.hpp"
+#include "cluster/placement/planner/node_checks.hpp"
 #include "cluster/placement/planner/stages.hpp"
 #include "cluster/placement/planner/voter_choice.hpp"
 
 namespace troupe::placement {
 namespace {
-
-/// Returns false if too few nodes have reported to judge the others.
-bool plan_health(const directory& state, const cluster_reports& reports, plan& out) {
-  std::size_t reporters = 0;
-  std::map<node_id, std::size_t> complaints;
-  for (const auto& [id, report] : reports.nodes) {
-    if (!state.nodes.contains(id)) continue;
-    ++reporters;
-    for (const node_id other : report.unreachable) ++complaints[other];
-  }
-  if (2 * reporters <= state.nodes.size()) return false;
-  for (const auto& [id, node] : state.nodes) {
-    const bool is_down = 2 * complaints[id] > reporters;
-    if (is_down != node.is_down()) out.health.push_back({id, is_down});
-  }
-  return true;
-}
 
 /// Loads are not comparable while a node is down or has not reported.
 bool may_balance(const load_table& table, plan& out) {
@@ -45,10 +29,12 @@ bool may_balance(const load_table& table, plan& out) {
 
 plan make_plan(const directory& state, const cluster_reports& reports, std::uint64_t now_ms) {
   plan out;
-  if (!plan_health(state, reports, out)) {
+  auto health = health_changes(state, reports);
+  if (!health) {
     out.waits.push_back({wait_reason::too_few_reports, {}, {}});
     return out;
   }
+  out.health = std::move(*health);
   // `apply` judges moves by the recorded health, so that is corrected first.
   if (!out.health.empty()) return out;
   if (state.mode != placement_mode::running) {

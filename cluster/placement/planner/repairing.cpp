@@ -58,6 +58,18 @@ void repair(load_table& table, group_load& group, move_reason reason, plan& out)
   }
 }
 
+/// `apply` rejects repairs while half of the nodes are down, because the network may be at fault.
+/// But an operator who drains a node that is down has requested that it leave its groups.
+void drop_given_up_members(load_table& table, group_load& group, plan& out) {
+  const auto is_given_up = [&](node_id id) { return table.node(id).record->is_given_up(); };
+  const auto staying = without_given_up(table.state(), group.voters());
+  const bool drops_learner =
+      group.record->is_shard() && std::ranges::any_of(group.record->desired.learners, is_given_up);
+  if (group.report != nullptr && (staying != group.voters() || drops_learner)) {
+    table.try_move(group, staying, move_reason::requested, out);
+  }
+}
+
 }  // namespace
 
 void cancel_stuck_moves(load_table& table, plan& out) {
@@ -84,6 +96,7 @@ void plan_repairs(load_table& table, plan& out) {
   }
   if (is_half_down(table.state())) {
     if (!needed.empty()) out.waits.push_back({wait_reason::half_down, {}, {}});
+    for (const auto& [reason, group] : needed) drop_given_up_members(table, *group, out);
     return;
   }
   // For each reason, the groups that are on every node go first: the directory is one of them.

@@ -2,6 +2,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "cluster/placement/planner/node_checks.hpp"
 #include "tests/cluster/placement/fixture.hpp"
 
 namespace troupe::placement::testing {
@@ -19,6 +20,34 @@ TEST_CASE("a node is down when most reporters cannot reach it, if most nodes rep
   for (const auto node : ids({3, 4, 5})) reports.nodes.erase(node);
   CHECK(planned().changes_nothing());
   CHECK(waits_for(planned().waits, wait_reason::too_few_reports));
+}
+
+TEST_CASE("with half of the nodes gone, one that the operator drains still leaves its groups") {
+  fixture f("aaaa");
+  f.add_directory_group(ids({1, 2, 3}));
+  const auto shard = f.add_shards(ids({1, 2, 3}));
+  const auto other = f.add_shards(ids({1, 3, 4}));
+  auto reports = f.reports();
+  for (const auto node : ids({2, 4})) reports.nodes.erase(node);
+  for (auto& [id, report] : reports.nodes) report.unreachable = ids({2, 4});
+  const auto planned = [&] { return make_plan(f.state, reports, f.now_ms); };
+  CHECK(planned().changes_nothing());
+  CHECK(check_drain(f.state, reports, node_id{2}, f.now_ms)->obstacles.empty());
+
+  f.given(set_draining{node_id{2}, true});
+  for (const auto& change : planned().health) f.given(change);
+  REQUIRE(f.state.down_count() == 2);
+  CHECK(waits_for(check_drain(f.state, reports, node_id{1}, f.now_ms)->obstacles,
+                  wait_reason::half_down));
+  const auto moves = planned().moves;
+  REQUIRE(moves.size() == 2);
+  for (const auto& move : moves) {
+    f.given(move);
+    f.converge(move.group);
+  }
+  CHECK(f.group(shard).desired.voters == ids({1, 3}));
+  CHECK(f.group(other).desired.voters == ids({1, 3, 4}));
+  CHECK(f.submit(remove_node{node_id{2}}) == accepted);
 }
 
 TEST_CASE("the planner moves nothing while placement is disabled or paused") {
