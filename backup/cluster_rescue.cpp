@@ -121,6 +121,7 @@ error cluster_rescue::remove_from_healthy_groups(const placement::node_list& los
   for (const auto& entry : node_->inside().groups->all()) {
     if (entry->is_shard() ? shards_follow : entry->name() == codec::directory_group_name) continue;
     const auto view = rescue_here(entry->exact_name(), {});
+    if (!view && view.error().code != error_code::unknown_group) return view.error();
     if (!view || view->quorum != quorum_state::present) continue;
     codec::membership_request removal;
     for (const auto id : view->lost) {

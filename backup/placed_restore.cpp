@@ -168,9 +168,9 @@ error placed_restore::objection_to_data(const std::vector<std::string>& groups,
   return ask_voters(groups, check_request(origin));
 }
 
-bool placed_restore::are_restored(const std::vector<std::string>& groups,
-                                  const std::string& origin) const {
-  return ask_voters(groups, {{{"ask", "restored"}, {"origin", origin}}}).code == error_code::ok;
+error placed_restore::check_restored(const std::vector<std::string>& groups,
+                                     const std::string& origin) const {
+  return ask_voters(groups, {{{"ask", "restored"}, {"origin", origin}}});
 }
 
 error placed_restore::check_current(const restore_plan& plan) const {
@@ -371,10 +371,7 @@ call_result placed_restore::answer(const call_message& request) {
   }
   const auto groups = fields.value("groups", std::vector<std::string>{});
   if (ask == "restored") {
-    if (own_share_.has_restored(groups, fields.at("origin").get<std::string>())) {
-      return call_message{};
-    }
-    return reply_with({error_code::refused, "a group has another state", {}});
+    return reply_with(own_share_.check_restored(groups, fields.at("origin").get<std::string>()));
   }
   if (ask == "current") {
     restore_plan own;

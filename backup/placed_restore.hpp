@@ -38,9 +38,9 @@ class placed_restore {
   /// Asks one voter of each group for restorer::objection_to().
   [[nodiscard]] error objection_to_data(const std::vector<std::string>& groups,
                                         const std::string& origin) const;
-  /// Asks one voter of each group for restorer::has_restored().
-  [[nodiscard]] bool are_restored(const std::vector<std::string>& groups,
-                                  const std::string& origin) const;
+  /// Asks one voter of each group for restorer::check_restored().
+  [[nodiscard]] error check_restored(const std::vector<std::string>& groups,
+                                     const std::string& origin) const;
   /// Likewise for restorer::check_current().
   [[nodiscard]] error check_current(const restore_plan& plan) const;
   /// Error change_pending: another node coordinates a restore, or a share is being restored.

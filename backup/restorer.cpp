@@ -226,13 +226,14 @@ std::map<std::string, std::string> restorer::stranded_among(const std::vector<st
   }
 }
 
-bool restorer::has_restored(const std::vector<std::string>& groups, const std::string& origin) {
-  return std::ranges::all_of(groups, [&](const auto& name) {
+error restorer::check_restored(const std::vector<std::string>& groups, const std::string& origin) {
+  for (const auto& name : groups) {
     const auto entry = node_->inside().groups->find(name);
-    if (!entry) return false;
-    const auto record = restore_record_of(*states_, entry->id());
-    return record && record->is_from(origin);
-  });
+    const auto record = entry ? restore_record_of(*states_, entry->id()) : restore_record{};
+    if (!record) return record.error();
+    if (!record->is_from(origin)) return {error_code::refused, "a group has another state", {}};
+  }
+  return {};
 }
 
 error restorer::check_current(const restore_plan& plan) {
@@ -475,22 +476,24 @@ std::string restorer::check_level(std::uint32_t needed) {
 
 raft::expected<std::set<std::string>, std::string> restorer::finished_apps(
     const restore_plan& plan) {
-  const auto are_restored = [&](const std::vector<std::string>& shards) {
-    return mode() == placement::placement_mode::disabled
-               ? has_restored(shards, plan.origin)
-               : placed_->are_restored(shards, plan.origin);
-  };
-  const auto is_unmarked = [this](const std::string& shard) {
-    const auto is_restoring = marks_->is_restoring(shard);
-    return is_restoring && !*is_restoring;
-  };
   std::set<std::string> finished;
   for (const auto& [app, shards] : apps_to_keep(plan)) {
-    if (are_restored(shards)) {
-      if (std::ranges::all_of(shards, is_unmarked)) finished.insert(app);
-    } else if (std::ranges::any_of(shards, [&](const auto& shard) {
-                 return are_restored({shard}) && is_unmarked(shard);
-               })) {
+    std::size_t restored = 0;
+    std::size_t unmarked = 0;
+    for (const auto& shard : shards) {
+      const auto why = mode() == placement::placement_mode::disabled
+                           ? check_restored({shard}, plan.origin)
+                           : placed_->check_restored({shard}, plan.origin);
+      if (why.code == error_code::refused) continue;
+      if (why.code != error_code::ok) return raft::unexpected(why.message);
+      const auto is_restoring = marks_->is_restoring(shard);
+      if (!is_restoring) return raft::unexpected(is_restoring.error().message);
+      ++restored;
+      if (!*is_restoring) ++unmarked;
+    }
+    if (unmarked == shards.size()) {
+      finished.insert(app);
+    } else if (unmarked > 0 && restored < shards.size()) {
       // A restore removes no mark before all shards have their states, so the app may have run.
       return raft::unexpected("app " + app +
                               " was restored from this backup, but not all its shards report that "
@@ -644,7 +647,9 @@ std::string restorer::plan_here(const std::vector<codec::backup_group>& groups,
     }
     // Otherwise its first leap could pass for the restored state.
     if (record != nullptr && record->replaces_lost) {
-      plan.failed[name] = "group " + name + " has not started yet";
+      auto why = "group " + name + " has not started yet";
+      if (!is_independent) return why;
+      plan.failed[name] = std::move(why);
       continue;
     }
     const auto started = record != nullptr ? record->started.index : raft::log_index{};

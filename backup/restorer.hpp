@@ -96,9 +96,10 @@ class restorer {
   /// The plan of the last restore that this node completed. Each of its groups had the backup's
   /// hash at the index `at`. Reads the disk.
   [[nodiscard]] std::optional<restore_plan> last_plan() const;
-  /// Whether this node's replicas of all these groups are restored from `origin`.
-  [[nodiscard]] bool has_restored(const std::vector<std::string>& groups,
-                                  const std::string& origin);
+  /// Error refused: this node's replica of one of the groups is not restored from `origin`. After
+  /// any other error, that is not known.
+  [[nodiscard]] error check_restored(const std::vector<std::string>& groups,
+                                     const std::string& origin);
   /// Error refused: a rescue or a later restore, perhaps through another node, has replaced the
   /// state of a group of `plan`. After any other error, that is not known.
   [[nodiscard]] error check_current(const restore_plan& plan);

@@ -3,6 +3,7 @@
 #include "cluster/founding/founding_file.hpp"
 #include "node/node_membership.hpp"
 #include "placed_cluster.hpp"
+#include "troupe/recovery.hpp"
 
 namespace directory_members_test {
 
@@ -237,6 +238,31 @@ TEST_CASE("a program that has only an app replaces a disk shard by shard") {
   for (const auto& name : shards) add_voter(c, c.at(1), lost, name);
   await_records(c.at(3), ids({1, 2, 3}), 3);
   c.stop(node_id{1});
+  await_sum(c.at(3), "7", "shop:1");
+}
+
+TEST_CASE("a rescue removes a lost node from the healthy shards of a program with only an app") {
+  cluster c(3, {});
+  for (auto& [id, each] : c.nodes()) {
+    add_shop(*each);
+    REQUIRE(enable_recovery(*each).code == error_code::ok);
+  }
+  await_ready(c.at(1));
+  // Node 1 becomes the only voter of one shard, as during a restore.
+  for (const auto id : ids({2, 3})) change(c.at(1), {{change_kind::add_learner, id, {}}}, "shop:1");
+  write_seven(c.at(1), "shop:1");
+  await_sum(c.at(2), "7", "shop:1");
+  await_sum(c.at(3), "7", "shop:1");
+  const node_id lost{1};
+  const auto voters_of = [&](const std::string& shard) {
+    const auto shown = cluster::status_of(c.at(2)).groups;
+    const auto found = std::ranges::find(shown, shard, &group_status::name);
+    return found != shown.end() ? found->core.peers.voters : placement::node_list{};
+  };
+  REQUIRE(voters_of("shop:1") == ids({1}));
+  c.stop(lost);
+  REQUIRE(rescue_cluster(c.at(2), {lost}).message.empty());
+  REQUIRE(eventually([&] { return voters_of("shop:0") == ids({2, 3}); }));
   await_sum(c.at(3), "7", "shop:1");
 }
 

@@ -252,6 +252,7 @@ class PlacedRepetitionTest(unittest.TestCase):
         cluster.enable_placement()
         cluster.wait_settled()
         cluster.ctl("restore", file)
+        cluster.ctl("app", "pause", "bank")  # which must not pass for an unfinished restore
         holders = [each["voters"] for each in cluster.wait_converged()["groups"]
                    if each["name"].startswith("bank:")]
         self.assertNotEqual(*holders)
