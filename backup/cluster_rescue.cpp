@@ -117,11 +117,15 @@ error cluster_rescue::prepare(const placement::node_list& lost) {
 /// A restore can leave one group without a quorum while the others keep theirs. As their member, a
 /// lost node would be admitted when it returns, and would lead the rescued group a second time.
 error cluster_rescue::remove_from_healthy_groups(const placement::node_list& lost) const {
-  const bool shards_follow = directory_->snapshot()->has_members();
+  const auto state = directory_->snapshot();
+  const bool shards_follow = state->has_members();
   for (const auto& entry : node_->inside().groups->all()) {
     if (entry->is_shard() ? shards_follow : entry->name() == codec::directory_group_name) continue;
     const auto view = rescue_here(entry->exact_name(), {});
-    if (!view && view.error().code != error_code::unknown_group) return view.error();
+    // A kind's group fails alone, and may wait for data that only the lost nodes have.
+    const auto* const record = placement::lookup(state->groups, entry->id());
+    const bool is_of_kind = record != nullptr && state->is_kind(record->app);
+    if (!view && !is_of_kind && view.error().code != error_code::unknown_group) return view.error();
     if (!view || view->quorum != quorum_state::present) continue;
     codec::membership_request removal;
     for (const auto id : view->lost) {

@@ -59,8 +59,11 @@ raft::expected<drain_status, rejection> check_drain(const directory& state,
     if (group.report != nullptr && group.report->leader == node) ++status.leaders_left;
     if (!(record.is_shard() ? record.counts_on(node) : has(record.possible_voters, node))) continue;
     ++status.groups_left;
-    if (is_abandoned(assumed, record)) continue;
-    if (group.report == nullptr) {
+    if (is_abandoned(assumed, record)) {
+      // The nodes that have its processor may only be cut off.
+      if (is_half_down(assumed))
+        status.obstacles.push_back({wait_reason::half_down, record.id, node});
+    } else if (group.report == nullptr) {
       status.obstacles.push_back({wait_reason::no_leader, record.id, node});
     } else if (record.desired.is_voter(node)) {
       // Booked, so that all replicas together must fit on the other disks.

@@ -16,8 +16,9 @@ std::optional<cancel_reason> why_stuck(const load_table& table, const group_load
   const auto& settled = group.record->settled_voters;
   for (const node_id id : group.voters()) {
     if (has(settled, id)) continue;
-    if (table.node(id).is_lost) return cancel_reason::target_lost;
-    if (table.node(id).is_full()) return cancel_reason::target_full;
+    const auto& target = table.node(id);
+    if (target.is_lost || target.record->is_given_up()) return cancel_reason::target_lost;
+    if (target.is_full()) return cancel_reason::target_full;
   }
   const std::size_t down =
       std::ranges::count_if(settled, [&](node_id id) { return table.node(id).record->is_down(); });

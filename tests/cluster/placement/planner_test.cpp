@@ -50,6 +50,15 @@ TEST_CASE("with half of the nodes gone, one that the operator drains still leave
   CHECK(f.submit(remove_node{node_id{2}}) == accepted);
 }
 
+TEST_CASE("a move is cancelled at once if the operator gives up its target") {
+  fixture f("aaaa");
+  f.given(f.move(f.add_shards(ids({1, 2, 3})), ids({1, 2, 4})));
+  for (const auto node : ids({2, 4})) f.given(set_down{node});
+  f.given(set_draining{node_id{4}, true});
+  CHECK(f.planned().moves.empty());
+  CHECK(f.planned().cancellations.at(0).reason == cancel_reason::target_lost);
+}
+
 TEST_CASE("the planner moves nothing while placement is disabled or paused") {
   fixture f("aaaa", false);
   f.add_shards(ids({1, 2, 3}), 8);
