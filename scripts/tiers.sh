@@ -92,7 +92,9 @@ ci_parts() (
       ! declare -F "${language}_$check" >/dev/null || say "sdk $language $check"
     done
   done
-  printf '%s\n' generated "generated --language "{,agent-}"processes --seeds 1478"
+  # Both reshard, erase and restore: the first after a rescue, the second on three nodes.
+  printf '%s\n' generated "generated --language processes --seeds 1478" \
+    "generated --language agent-processes --seeds 32"
   say "clients ${QUICK_CLIENT@Q}"
   say "clients --except ${QUICK_CLIENT@Q} ${SLOWEST_CLIENTS[*]@Q}"
   printf '%s\n' install "fuzz --link" linters

@@ -13,6 +13,7 @@
 #include "cluster/placement/directory/apply.hpp"
 #include "cluster/placement/wording.hpp"
 #include "codec/group_name.hpp"
+#include "node/node_internals.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -131,7 +132,14 @@ raft::expected<checked_resharding, error> check_resharding(const resharder& via,
   }
   const auto sizes = sizes_of_shards(old, *shards, nodes);
   for (const auto& size : sizes) checked.data_bytes += size.bytes;
+  const auto members = on.inside().facts->nodes->configuration_of(placement::directory_group);
   for (const auto& [id, record] : state.nodes) {
+    // After a rescue or a removal, a node's record goes only once every shard has dropped it.
+    if (!members.contains(id) && !nodes.contains(id)) {
+      return raft::unexpected(error{error_code::unreachable,
+                                    "node " + to_string(id) + " is still being added or removed",
+                                    {}});
+    }
     const auto cost = estimate_resharding(attempt, id, sizes);
     const auto why = objection_of_node(placement::lookup(nodes, id),
                                        placement::has(attempt.awaited, id), count, cost.disk_bytes);

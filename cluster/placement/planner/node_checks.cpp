@@ -61,8 +61,9 @@ raft::expected<drain_status, rejection> check_drain(const directory& state,
     ++status.groups_left;
     if (is_abandoned(assumed, record)) {
       // The nodes that have its processor may only be cut off.
-      if (is_half_down(assumed))
+      if (is_half_down(assumed)) {
         status.obstacles.push_back({wait_reason::half_down, record.id, node});
+      }
     } else if (group.report == nullptr) {
       status.obstacles.push_back({wait_reason::no_leader, record.id, node});
     } else if (record.desired.is_voter(node)) {
