@@ -96,12 +96,12 @@ status deleted_data::rewrite_tables() {
 
 /// The MANIFEST has the first and last key of every table that has existed since it was created.
 /// RocksDB replaces it only when it is too long, and that limit is fixed while the database is
-/// open. So this flushes a table whose first and last key together exceed the limit, which also
-/// replaces the write-ahead log, and then compacts that table away. The key belongs to no group,
-/// and is only deleted.
+/// open. So this flushes a table whose first key exceeds the limit, which also replaces the
+/// write-ahead log, and then compacts that table away. The key belongs to no group, and is only
+/// deleted. It must suffice alone, because a concurrent write becomes the table's last key.
 status deleted_data::replace_manifest() {
   const std::lock_guard turn(compacting_);
-  const std::string filler(db_.GetDBOptions().max_manifest_file_size / 2, '\0');
+  const std::string filler(db_.GetDBOptions().max_manifest_file_size, '\0');
   const rocksdb::Slice key(filler);
   auto written = db_.Delete({}, key);
   if (written.ok()) written = db_.Flush({});

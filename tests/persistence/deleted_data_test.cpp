@@ -106,6 +106,22 @@ TEST_CASE("installing more tables than 256 KiB can list does not rewrite the MAN
         256U << 10U);
 }
 
+TEST_CASE("a scrub replaces the MANIFEST while a group writes") {
+  const deleting_store s;
+  s.write(marker, "the first key of its table");
+  REQUIRE(s.store->flush().ok());
+  s.write(marker, "");
+  const std::jthread writer([&s](const std::stop_token& stop) {
+    for (bool is_written = true; is_written && !stop.stop_requested();) {
+      const auto batch = s.state->begin();
+      batch->put("other", "value");
+      is_written = batch->commit({next(s.state->applied()), raft::term{1}, {}}).ok();
+    }
+  });
+  s.scrub();
+  CHECK(s.files_with_marker().empty());
+}
+
 TEST_CASE("a scrub does not succeed while a view can read the deleted value") {
   deleting_store s;
   s.write("key", marker);
