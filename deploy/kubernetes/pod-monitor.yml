@@ -10,8 +10,7 @@ spec:
   podMetricsEndpoints:
     - port: http
       honorLabels: true
-      # With tls.yml, add:
-      # scheme: https
-      # tlsConfig: {ca: {secret: {name: troupe-tls, key: authority.pem}}, serverName: troupe}
+      scheme: https
+      tlsConfig: {ca: {secret: {name: troupe-tls, key: authority.pem}}, serverName: troupe}
       relabelings:
         - {sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}

@@ -1,7 +1,5 @@
-# A three-node Troupe cluster. Push the image of ../Containerfile to your registry, then run:
-# kubectl apply -f troupe.yml
-# Clients use troupe:8101. Every pod has full access until you apply tls.yml and auth.yml.
-# Read README.md before you scale.
+# A three-node Troupe cluster with TLS and authentication. Clients use https://troupe:8101.
+# README.md creates the Secrets that it needs. Read it also before you scale.
 apiVersion: v1
 kind: Service
 metadata: {name: troupe}
@@ -84,7 +82,7 @@ spec:
               members=1=troupe-0.troupe-nodes:7101,2=troupe-1.troupe-nodes:7101,3=troupe-2.troupe-nodes:7101;
               if [ $id -gt 3 ]; then join=--join; members=$members,$id=$POD.troupe-nodes:7101; fi;
               exec trouped --node-id $id --members $members $join ${ZONE:+--zone $ZONE}
-              --listen 0.0.0.0:7101 --http 0.0.0.0:8101 --insecure-listen
+              --listen 0.0.0.0:7101 --http 0.0.0.0:8101
               --http-advertise $POD.troupe-nodes.$NAMESPACE.svc:8101
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
@@ -92,7 +90,18 @@ spec:
             # Empty unless Kubernetes copies this label from the node to the pod.
             - name: ZONE
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
-            # For: kubectl exec troupe-0 -- troupectl status
+            - {name: TROUPE_TLS_MODE, value: all}
+            - {name: TROUPE_TLS_AUTHORITY, value: /etc/troupe/tls/authority.pem}
+            - {name: TROUPE_TLS_CERTIFICATE, value: /etc/troupe/tls/$(POD).pem}
+            - {name: TROUPE_TLS_KEY, value: /etc/troupe/tls/$(POD).key}
+            - {name: TROUPE_AUTH, value: "true"}
+            - {name: TROUPE_AUTH_IDENTITY_KEY, value: Troupe-Server}
+            - name: TROUPE_AUTH_IDENTITY_VALUE
+              valueFrom: {secretKeyRef: {name: troupe-auth, key: identity-value}}
+            - name: TROUPE_AUTH_TOKEN_KEY
+              valueFrom: {secretKeyRef: {name: troupe-auth, key: token-key}}
+            # For the preStop hook and kubectl exec. Unlike a variable, a file follows its Secret.
+            - {name: TROUPE_TOKEN_FILE, value: /etc/troupe/hook/token}
             - name: TROUPE_ENDPOINTS
               value: troupe-0.troupe-nodes:8101,troupe-1.troupe-nodes:8101,troupe-2.troupe-nodes:8101
           # Prometheus finds /metrics by this name.
@@ -101,10 +110,10 @@ spec:
           # A pod is ready before all its replicas have caught up. So the next one waits with its stop.
           lifecycle:
             preStop: {exec: {command: [sh, -c, 'troupectl node can-stop $((${POD##*-} + 1)) --wait 2m']}}
-          # With TLS, these need scheme: HTTPS, which tls.yml sets.
-          startupProbe: {httpGet: {path: /health/live, port: 8101}, periodSeconds: 2, failureThreshold: 300}
-          livenessProbe: {httpGet: {path: /health/live, port: 8101}, timeoutSeconds: 5}
-          readinessProbe: {httpGet: {path: /health/ready, port: 8101}, periodSeconds: 2}
+          # The kubelet does not verify certificates.
+          startupProbe: {httpGet: {path: /health/live, port: 8101, scheme: HTTPS}, periodSeconds: 2, failureThreshold: 300}
+          livenessProbe: {httpGet: {path: /health/live, port: 8101, scheme: HTTPS}, timeoutSeconds: 5}
+          readinessProbe: {httpGet: {path: /health/ready, port: 8101, scheme: HTTPS}, periodSeconds: 2}
           resources:
             requests: {cpu: 500m, memory: 1Gi}
             limits: {memory: 1Gi}
@@ -114,6 +123,12 @@ spec:
             capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /var/lib/troupe}
+            - {name: tls, mountPath: /etc/troupe/tls, readOnly: true}
+            - {name: hook, mountPath: /etc/troupe/hook, readOnly: true}
+      volumes:
+        - {name: tls, secret: {secretName: troupe-tls, defaultMode: 0440}}
+        # Optional, because only a running cluster can issue the token.
+        - {name: hook, secret: {secretName: troupe-hook, defaultMode: 0440, optional: true}}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:

@@ -26,9 +26,10 @@ spec:
             - name: TROUPE_ENDPOINTS
               value: troupe-0.troupe-nodes:8101,troupe-1.troupe-nodes:8101,troupe-2.troupe-nodes:8101
             - {name: TROUPE_READY_FILE, value: /tmp/ready}
-          # With authentication, this Secret has TROUPE_USER and TROUPE_PASSWORD.
+            - {name: TROUPE_TLS_AUTHORITY, value: /etc/troupe/tls/authority.pem}
+          # This Secret has TROUPE_USER and TROUPE_PASSWORD.
           envFrom:
-            - secretRef: {name: shop-worker, optional: true}
+            - secretRef: {name: shop-worker}
           readinessProbe:
             exec: {command: [test, -e, /tmp/ready]}
             periodSeconds: 5
@@ -36,6 +37,12 @@ spec:
           resources:
             requests: {cpu: "1", memory: 512Mi}
           securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
+          volumeMounts:
+            - {name: tls, mountPath: /etc/troupe/tls, readOnly: true}
+      volumes:
+        # Only the CA's certificate: the Secret also has the nodes' keys.
+        - name: tls
+          secret: {secretName: troupe-tls, items: [{key: authority.pem, path: authority.pem}]}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

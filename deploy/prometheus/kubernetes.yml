@@ -7,9 +7,9 @@ scrape_configs:
     # The metrics have their own labels `app`, `node`, `zone` and `version`. Without this, a target
     # label of the same name would replace them.
     honor_labels: true
-    # With tls.yml, mount the CA's certificate into Prometheus's pod, and add:
-    # scheme: https
-    # tls_config: {ca_file: /etc/prometheus/troupe/authority.pem, server_name: troupe}
+    # Mount authority.pem from the Secret troupe-tls into Prometheus's pod.
+    scheme: https
+    tls_config: {ca_file: /etc/prometheus/troupe/authority.pem, server_name: troupe}
     relabel_configs:
       - source_labels: [__meta_kubernetes_pod_label_app, __meta_kubernetes_pod_container_port_name]
         regex: troupe;http

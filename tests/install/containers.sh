@@ -11,7 +11,7 @@ HERE=$(dirname "${BASH_SOURCE[0]}")
 # shellcheck source=tests/install/steps.sh
 . "$HERE/steps.sh"
 MANIFEST=$HERE/../../deploy/kubernetes/troupe.yml
-COMMAND=$(sed -n '/exec trouped/,/env:/{/env:/!p}' "$MANIFEST" | xargs)
+COMMAND=$(sed -n '/- >-/,/env:/{/- >-\|env:/!p}' "$MANIFEST" | xargs)
 ENDPOINTS=$(sed -n '/TROUPE_ENDPOINTS/{n;s/.*value: //p}' "$MANIFEST")
 WORK=$(mktemp -d "${TMPDIR:-/tmp}/troupe-containers.XXXXXX")
 NAME=${WORK##*/}
@@ -33,6 +33,25 @@ trap finish EXIT
 
 ctl() { podman exec "$NAME-0" troupectl "$@"; }
 
+# The manifest's variables and Secrets, as its README creates them.
+make_secrets() {
+  mkdir -m 777 "$WORK/tls" "$WORK/hook"
+  for pod in 0 1 2; do
+    podman run --rm --pull never --network none --volume "$WORK/tls:/tls" --entrypoint troupectl \
+      "$IMAGE" certificates /tls \
+      "$((pod + 1))=troupe-$pod.troupe-nodes,troupe-$pod.troupe-nodes.shop.svc"
+    for kind in pem key; do
+      mv "$WORK/tls/node-$((pod + 1)).$kind" "$WORK/tls/troupe-$pod.$kind"
+    done
+    {
+      sed -n 's/.*{name: \(TROUPE_.*\), value: "\?\([^"]*\)"\?}/\1=\2/p' "$MANIFEST" |
+        sed "s/\$(POD)/troupe-$pod/"
+      echo "TROUPE_AUTH_IDENTITY_VALUE=$NAME"
+      echo "TROUPE_AUTH_TOKEN_KEY=$(printf '%032d' 0 | base64)"
+    } >"$WORK/variables-$pod"
+  done
+}
+
 # A pod gets a new address at each start, and its name is updated afterwards.
 start() {
   local net=$WORK/net-$((++HOST)) volume=$WORK/data-$1 others
@@ -49,7 +68,8 @@ start() {
     --dns none --no-hosts --volume "$WORK/hosts:/etc/hosts:ro" --volume "$volume:/var/lib/troupe" \
     --read-only --read-only-tmpfs=false --cap-drop ALL --security-opt no-new-privileges \
     --env "POD=troupe-$1" --env NAMESPACE=shop --env "TROUPE_ENDPOINTS=$ENDPOINTS" \
-    --entrypoint sh "$IMAGE" -c "$COMMAND"
+    --env-file "$WORK/variables-$1" --volume "$WORK/tls:/etc/troupe/tls:ro" \
+    --volume "$WORK/hook:/etc/troupe/hook:ro" --entrypoint sh "$IMAGE" -c "$COMMAND"
   others=$(grep -v "troupe-$1" "$WORK/hosts")
   printf '%s\n' "$others" "192.0.2.$HOST troupe-$1.troupe-nodes troupe-$1.troupe-nodes.shop.svc" \
     >"$WORK/hosts"
@@ -77,7 +97,10 @@ alone() {
 form() {
   ip link add pods up type bridge
   echo 127.0.0.1 localhost >"$WORK/hosts"
+  make_secrets
   for pod in 0 1 2; do start "$pod"; done
+  soon podman exec --env TROUPE_PASSWORD=secret "$NAME-0" troupectl user first-admin
+  podman exec --env TROUPE_PASSWORD=secret "$NAME-0" troupectl login nacos >"$WORK/hook/token"
   soon ctl status --check
   ctl kv put greeting hello
 }
@@ -92,7 +115,8 @@ replace() {
 back_up() {
   ctl backup - >"$WORK/backup"
   ctl kv put greeting later
-  podman exec --interactive "$NAME-0" troupectl restore --replace - <"$WORK/backup"
+  podman exec --interactive --env TROUPE_PASSWORD=secret "$NAME-0" \
+    troupectl restore --user nacos --replace - <"$WORK/backup"
   [ "$(ctl kv get greeting)" = hello ]
 }
 

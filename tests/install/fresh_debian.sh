@@ -94,7 +94,6 @@ tls-authority = "/etc/troupe/authority.pem"
 tls-certificate = "/etc/troupe/node-$1.pem"
 tls-key = "/etc/troupe/node-$1.key"
 auth = true
-auth-clients = true
 auth-token-key = "$(printf '%032d' 0 | base64)"
 auth-identity-key = "Troupe-Server"
 auth-identity-value = "swordfish"

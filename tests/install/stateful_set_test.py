@@ -1,26 +1,59 @@
 """The files in deploy/kubernetes work. There is no Kubernetes here: each pod is a process with a
 loopback address for 0.0.0.0, and a hosts file for the cluster's DNS."""
 
+import contextlib
 import http.client
 import os
 import pathlib
 import re
+import shlex
 import ssl
 import subprocess
 import unittest
 
 from cluster import Cluster, Node
+from http_client import Client
 from programs import ROOT, program
 from waiting import PATIENCE_S, wait_until
 
 FOLDER = ROOT / "deploy" / "kubernetes"
 MANIFEST = (FOLDER / "troupe.yml").read_text()
-TLS_PATCH = (FOLDER / "tls.yml").read_text()
-AUTH_PATCH = (FOLDER / "auth.yml").read_text()
+README = (FOLDER / "README.md").read_text()
+# A Secret is a folder, and `in-POD` runs a command in a pod. The tests start the pods themselves.
+KUBECTL = """kubectl() {
+  if [ "$1" = exec ]; then
+    while [ "$2" != -- ]; do shift; done
+    pod=$1; shift 2; sh "in-$pod" "$@"
+  elif [ "$1" = create ]; then
+    mkdir "$4"; secret=$4; shift 4
+    for from; do [ "$from" = --from-file ] || find "$from" -type f -exec cp {} "$secret" ';'; done
+  fi
+}
+"""
 
 
 def search_path():
     return os.path.dirname(program("trouped")) + ":" + os.environ["PATH"]
+
+
+def documented(heading):
+    """The blocks of commands in a section of the README."""
+    return re.findall(r"```sh\n(.*?)```", re.search(f"## {heading}.*?\n## ", README, re.S)[0], re.S)
+
+
+def run_shell(cluster, commands):
+    subprocess.run(["sh", "-ec", KUBECTL + commands], cwd=cluster.directory, check=True,
+                   env={"PATH": search_path()}, stdout=subprocess.DEVNULL)
+
+
+def variables_of(cluster):
+    """The manifest's variables, with the Secrets' values and folders."""
+    folder = pathlib.Path(cluster.directory)
+    found = dict(re.findall(r'name: (TROUPE_\w+),?\s+value: "?([^"}\n]+)',
+                            MANIFEST.replace("/etc/troupe/", f"{folder}/troupe-")))
+    for name, secret, key in re.findall(r"name: (\w+)\n.*{name: ([\w-]+), key: ([\w-]+)", MANIFEST):
+        found[name] = (folder / secret / key).read_text()
+    return found
 
 
 def define_pods(cluster, variables=()):
@@ -30,30 +63,42 @@ def define_pods(cluster, variables=()):
         f"127.0.8.{i + 1} troupe-{i}.troupe-nodes troupe-{i}.troupe-nodes.default.svc\n"
         for i in range(5)))
     for node in cluster.nodes:
-        node.http_host, node.http_port = f"127.0.8.{node.id}", 8101
-        node.command = lambda node=node, pod=f"troupe-{node.id - 1}": [
-            "env", f"PATH={search_path()}", f"POD={pod}", "NAMESPACE=default",
-            *(one.replace("$(POD)", pod) for one in variables),
+        pod = f"troupe-{node.id - 1}"
+        node.http_host, node.http_port, node.tls = f"127.0.8.{node.id}", 8101, unverified()
+        node.in_pod = [
+            "env", f"PATH={search_path()}", f"POD={pod}", "NAMESPACE=default", *variables,
+            *(f"{name}={value}".replace("$(POD)", pod)
+              for name, value in variables_of(cluster).items()),
             f"TROUPE_DATA_DIR={node.data}", "unshare", "--mount",
             *(["--map-root-user"] if os.geteuid() else []), "sh", "-c",
-            f"set -e; mount --bind {hosts} /etc/hosts; "
-            + script.replace("0.0.0.0", node.http_host)]
+            f'mount --bind {hosts} /etc/hosts && exec "$@"', "sh"]
+        (hosts.parent / f"in-{pod}").write_text(f'exec {shlex.join(node.in_pod)} "$@"')
+        node.command = lambda node=node: [*node.in_pod, "sh", "-ec",
+                                          script.replace("0.0.0.0", node.http_host)]
 
 
-def start_pods(cluster, variables=()):
-    define_pods(cluster, variables)
+def install(cluster, pods="0 1 2"):
+    """As the README does, with certificates for `pods`."""
+    secrets, accounts = documented("Install")
+    run_shell(cluster, secrets.replace("in 0 1 2;", f"in {pods};"))
+    define_pods(cluster)
     cluster.start()
+    (pathlib.Path(cluster.directory) / "admin-password").write_text("secret\n")
+    run_shell(cluster, accounts)
+
+
+def node_info(node):
+    token = (node.directory / "troupe-hook" / "token").read_text().strip()
+    with contextlib.closing(node.client()) as client:
+        return client.request("GET", "/admin/v1/node", None, {"accessToken": token}).json()
 
 
 def run_documented(cluster, command):
     """A command of the README. `troupe.yml` is a copy in the cluster's directory."""
     words = command.split()
     manifest = pathlib.Path(cluster.directory) / "troupe.yml"
-    if words[0] != "kubectl":
-        subprocess.run(command, shell=True, cwd=cluster.directory, check=True)
-    elif words[1] == "exec":
-        subprocess.run([*words[4:], "--endpoints", cluster.nodes[0].http_address], check=True,
-                       env={"PATH": search_path()}, stdout=subprocess.DEVNULL)
+    if words[0] != "kubectl" or words[1] == "exec":
+        run_shell(cluster, command)
     elif words[1:3] == ["delete", "pvc"]:
         Node(int(words[3].removeprefix("data-troupe-")) + 1, cluster.directory).lose_data()
     else:
@@ -74,11 +119,9 @@ def apply(cluster, manifest):
         cluster.nodes[-1].start()
 
 
-def start_pre_stop_hook(node, **variables):
+def start_pre_stop_hook(node):
     script = re.search(r"preStop: {exec: {command: \[sh, -c, '(.*)'\]}}", MANIFEST)[1]
-    return subprocess.Popen(["sh", "-c", script], stdout=subprocess.DEVNULL,
-                            env={"PATH": search_path(), "POD": f"troupe-{node.id - 1}",
-                                 "TROUPE_ENDPOINTS": node.http_address, **variables})
+    return subprocess.Popen([*node.in_pod, "sh", "-c", script], stdout=subprocess.DEVNULL)
 
 
 def unverified():
@@ -87,14 +130,12 @@ def unverified():
     return context
 
 
-def probe(node, kind, patch=""):
+def probe(node, kind):
     """The status that the kubelet gets."""
-    path, port = re.search(kind + r"Probe: {httpGet: {path: (\S+), port: (\d+)", MANIFEST).groups()
-    if kind + "Probe: {httpGet: {scheme: HTTPS}}" in patch:
-        to = http.client.HTTPSConnection(node.http_host, int(port), timeout=PATIENCE_S,
-                                         context=unverified())
-    else:
-        to = http.client.HTTPConnection(node.http_host, int(port), timeout=PATIENCE_S)
+    path, port = re.search(kind + r"Probe: {httpGet: {path: (\S+), port: (\d+), scheme: HTTPS}",
+                           MANIFEST).groups()
+    to = http.client.HTTPSConnection(node.http_host, int(port), timeout=PATIENCE_S,
+                                     context=unverified())
     try:
         to.request("GET", path)
         return to.getresponse().status
@@ -105,9 +146,9 @@ def probe(node, kind, patch=""):
 class StatefulSetTest(unittest.TestCase):
     def test_three_pods_become_ready_and_the_last_one_stays_only_in_the_nacos_service(self):
         with Cluster(3) as cluster:
-            start_pods(cluster)
+            install(cluster)
             for node in cluster.nodes:
-                self.assertEqual(node.get_json("/admin/v1/node")["id"], node.id)
+                self.assertEqual(node_info(node)["id"], node.id)
             for node in cluster.nodes[:2]:
                 self.assertEqual(node.terminate()[0], 0)
             last = cluster.nodes[2]
@@ -123,16 +164,15 @@ class StatefulSetTest(unittest.TestCase):
         self.assertEqual(len(cluster.nodes), size)
         for node in cluster.nodes:
             wait_until(node.is_ready, f"node {node.id} is ready")
-            wait_until(lambda: len(node.get_json("/admin/v1/node")["members"]) == size,
+            wait_until(lambda: len(node_info(node)["members"]) == size,
                        f"node {node.id} has {size} members")
 
     def test_the_documented_commands_scale_and_an_outdated_manifest_loses_no_volume(self):
-        section = re.search(r"## Scale.*?(?=\n## )", (FOLDER / "README.md").read_text(), re.S)[0]
-        up, down = (block.splitlines() for block in re.findall(r"```sh\n(.*?)```", section, re.S))
+        up, down = (block.splitlines() for block in documented("Scale"))
         with Cluster(3) as cluster:
             manifest = pathlib.Path(cluster.directory) / "troupe.yml"
             manifest.write_text(MANIFEST)
-            start_pods(cluster)
+            install(cluster, "0 1 2 3 4")
             # The last round adds node 5 again, with an empty volume.
             for commands, size in ((up, 5), (down, 4), (up, 5)):
                 for command in commands:
@@ -147,7 +187,7 @@ class StatefulSetTest(unittest.TestCase):
         grace_s = int(re.search(r"terminationGracePeriodSeconds: (\d+)", MANIFEST)[1])
         self.assertGreaterEqual(grace_s, 60 * minutes + 10)
         with Cluster(3) as cluster:
-            start_pods(cluster)
+            install(cluster)
             _, following, previous = cluster.nodes
             previous.terminate()
             hook = self.enterContext(start_pre_stop_hook(following))
@@ -156,41 +196,18 @@ class StatefulSetTest(unittest.TestCase):
             previous.start()
             self.assertEqual(hook.wait(PATIENCE_S), 0)
 
-    def test_with_the_auth_patch_the_hook_uses_the_documented_token(self):
-        commands = re.search(r"## Authentication.*?```sh\n(.*?)kubectl create",
-                             (FOLDER / "README.md").read_text(), re.S)[1]
+    def test_the_unchanged_manifest_requires_tls_and_an_account_and_passes_all_probes(self):
+        self.assertNotIn("insecure", MANIFEST.lower())
         with Cluster(3) as cluster:
-            start_pods(cluster)
-            folder = pathlib.Path(cluster.directory)
-            (folder / "admin-password").write_text("secret\n")
-            subprocess.run(["sh", "-ec", re.sub("kubectl exec .* -- ", "", commands)], cwd=folder,
-                           env={"PATH": search_path(), "TROUPE_ENDPOINTS": cluster.endpoints()},
-                           check=True, stdout=subprocess.DEVNULL)
-            variables = dict(re.findall(r'{name: (\w+), value: "?([^"}]+)',
-                                        AUTH_PATCH.replace("/etc/troupe/hook", str(folder))))
-            for name, key in re.findall(r"name: (\w+)\n.* key: ([\w-]+)", AUTH_PATCH):
-                variables[name] = (folder / key).read_text()
-            cluster.kill_all()
-            start_pods(cluster, ["=".join(pair) for pair in variables.items()])
-            self.assertEqual(start_pre_stop_hook(cluster.nodes[0]).wait(PATIENCE_S), 1)
-            self.assertEqual(start_pre_stop_hook(cluster.nodes[0], **variables).wait(PATIENCE_S), 0)
-            for name in variables:
-                self.assertNotIn(f"{name} is not a setting", cluster.nodes[0].log.read_text())
-
-    def test_the_documented_certificates_and_the_tls_patch_pass_all_probes(self):
-        commands = re.search(r"NAMESPACE=.*?(?=kubectl)", (FOLDER / "README.md").read_text(), re.S)
-        with Cluster(3) as cluster:
-            subprocess.run(["sh", "-ec", commands[0]], cwd=cluster.directory, check=True,
-                           env={"PATH": search_path()}, stdout=subprocess.DEVNULL)
-            mounted = TLS_PATCH.replace("/etc/troupe/tls", f"{cluster.directory}/secret")
-            for node in cluster.nodes:
-                node.tls = unverified()
-            start_pods(cluster, ["=".join(pair)
-                                 for pair in re.findall(r"{name: (\w+), value: (\S+)}", mounted)])
+            install(cluster)
             for node in cluster.nodes:
                 for kind in ("startup", "liveness", "readiness"):
-                    wait_until(lambda: probe(node, kind, TLS_PATCH) == 200, f"the {kind} probe")
-                self.assertEqual(probe(node, "liveness"), 400)
+                    wait_until(lambda: probe(node, kind) == 200, f"the {kind} probe")
+                for tls, status in ((None, 400), (unverified(), 403)):
+                    with contextlib.closing(Client(8101, host=node.http_host, tls=tls)) as client:
+                        self.assertEqual(client.request("GET", "/kv/v1/a").status, status)
+                for name in variables_of(cluster):
+                    self.assertNotIn(f"{name} is not a setting", node.log.read_text())
 
 
 if __name__ == "__main__":

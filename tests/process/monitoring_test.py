@@ -20,6 +20,7 @@ from tls_files import secure
 from waiting import wait_until
 
 JOB = (DEPLOY / "prometheus" / "kubernetes.yml").read_text()
+PLAIN_JOB = re.sub(r" +(scheme|tls_config):.*\n", "", JOB)
 MANIFEST = (DEPLOY / "kubernetes" / "troupe.yml").read_text()
 POD_LABELS = re.search(r"template:\s+metadata: {labels: ({.*?})}", MANIFEST)[1]
 PORT_NAME = re.search(r"{name: (\w+), containerPort: 8101}", MANIFEST)[1]
@@ -48,7 +49,7 @@ def pod_target(node, namespace, name="troupe-0", **changed):
                        **{f"__meta_kubernetes_pod_{key}": value for key, value in found.items()}}}
 
 
-def job_with(targets, job=JOB):
+def job_with(targets, job=PLAIN_JOB):
     job, count = re.subn(r"kubernetes_sd_configs:\n +- role: pod",
                          f"static_configs: {json.dumps(targets)}", job)
     assert count == 1
@@ -234,8 +235,7 @@ class ScrapeSettingsTest(unittest.TestCase):
             node.members = f"1=localhost:{node.peer_port}"
             node.tls.check_hostname = False
             cluster.start()
-            job = re.sub(r"# (scheme|tls_config):", r"\1:", JOB)
-            job = re.sub(r"/\S+/authority.pem", str(authority.file), job)
+            job = re.sub(r"/\S+/authority.pem", str(authority.file), JOB)
             with Prometheus(job_with([pod_target(node, "default")], job)) as prometheus:
                 wait_until(lambda: prometheus.query("up == 1"), "a scrape", poll_s=POLL_S)
 
