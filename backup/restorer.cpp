@@ -29,6 +29,7 @@
 #include "groups/index_margin.hpp"
 #include "node/node_internals.hpp"
 #include "persistence/durable_file.hpp"
+#include "persistence/private_directory.hpp"
 #include "persistence/sealed_record.hpp"
 #include "persistence/wording.hpp"
 
@@ -338,7 +339,7 @@ raft::expected<placed_groups, error> restorer::admit(
 status restorer::make_ready() {
   std::error_code failed;
   std::filesystem::remove_all(incoming(), failed);
-  std::filesystem::create_directories(incoming(), failed);
+  failed = persistence::create_private_directories(incoming());
   if (failed) {
     return {persistence::status_code::io_error, "create " + incoming() + ": " + failed.message()};
   }
@@ -414,6 +415,7 @@ raft::expected<restore_progress, error> restorer::begin(wanted_restore wanted) {
   first_plan_.allows_failures = wanted_.allows_failures;
   first_plan_.origin = wanted_.origin;
   first_plan_.hold = wanted_.hold;
+  first_plan_.replaces_accounts = wanted_.replaces_accounts;
   first_plan_.failed = std::move(failed);
   absent_.clear();
   if (!wanted_.replace) {

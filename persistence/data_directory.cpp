@@ -19,6 +19,7 @@
 
 #include "codec/cluster_name.hpp"
 #include "persistence/durable_file.hpp"
+#include "persistence/private_directory.hpp"
 #include "persistence/sealed_record.hpp"
 #include "persistence/wording.hpp"
 
@@ -258,6 +259,12 @@ raft::expected<std::unique_ptr<data_directory>, status> data_directory::open(
   auto id = read_identity(path, wanted);
   if (!id) {
     return unexpected(id.error());
+  }
+  // An earlier release, or a copy, may have left these open to everyone.
+  for (const char* folder : {"/log", "/state", "/state.damaged", "/restore"}) {
+    if (auto closed = make_private(path + folder); !closed.ok()) {
+      return unexpected(std::move(closed));
+    }
   }
   ++id->incarnation;
   // Snapshots that were on their way when the last process ended are sent anew.

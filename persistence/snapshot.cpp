@@ -12,6 +12,7 @@
 #include "persistence/big_endian.hpp"
 #include "persistence/durable_file.hpp"
 #include "persistence/open_file.hpp"
+#include "persistence/private_directory.hpp"
 #include "persistence/sealed_record.hpp"
 
 namespace troupe::persistence {
@@ -226,7 +227,8 @@ raft::expected<snapshot_receiver, status> snapshot_receiver::begin(const std::st
                                                                    snapshot_manifest manifest) {
   std::error_code failed;
   std::filesystem::remove_all(directory, failed);
-  if (!std::filesystem::create_directories(directory, failed) || failed) {
+  if (!failed) failed = create_private_directories(directory);
+  if (failed) {
     return unexpected(
         status(status_code::io_error, "create " + directory + ": " + failed.message()));
   }

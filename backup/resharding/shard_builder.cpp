@@ -14,6 +14,7 @@
 #include "persistence/database/snapshot_tables.hpp"
 #include "persistence/database/state_keys.hpp"
 #include "persistence/group_agreement.hpp"
+#include "persistence/private_directory.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -170,7 +171,9 @@ raft::expected<std::vector<std::uint64_t>, std::string> build_shards(
     for (const auto& shard : job.attempt.shards) ids.push_back(shard.id);
     throw_if_failed(states.erase_all(ids));
     std::filesystem::remove_all(job.directory);
-    std::filesystem::create_directories(job.directory);
+    if (const auto failed = persistence::create_private_directories(job.directory)) {
+      throw std::filesystem::filesystem_error("cannot create directories", job.directory, failed);
+    }
     auto hashes = write_snapshots(job);
     install_snapshots(job, states);
     std::filesystem::remove_all(job.directory, ignored);

@@ -16,6 +16,7 @@
 #include "persistence/database/info_log.hpp"
 #include "persistence/database/rocks_pointer.hpp"
 #include "persistence/durable_file.hpp"
+#include "persistence/private_directory.hpp"
 #include "persistence/rocks_status.hpp"
 
 namespace troupe::persistence {
@@ -129,7 +130,8 @@ status open_failure(const rocksdb::Status& outcome, rocksdb::Env& env, const std
 }  // namespace
 
 status create_database_directory(rocksdb::Env& env, const std::string& path) {
-  return to_status(create_directory(env, path), "create", path);
+  auto created = to_status(create_directory(env, path), "create", path);
+  return created.ok() ? make_private(path) : created;
 }
 
 rocksdb::BlockBasedTableOptions portable_table_options() {

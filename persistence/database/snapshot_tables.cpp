@@ -11,6 +11,7 @@
 #include "persistence/database/state_keys.hpp"
 #include "persistence/database/state_records.hpp"
 #include "persistence/durable_file.hpp"
+#include "persistence/private_directory.hpp"
 #include "persistence/rocks_status.hpp"
 
 namespace troupe::persistence {
@@ -91,7 +92,7 @@ raft::expected<std::unique_ptr<snapshot_maker>, status> snapshot_maker::begin(
     table_origin origin) {
   std::error_code failed;
   std::filesystem::remove_all(directory, failed);
-  std::filesystem::create_directories(directory, failed);
+  failed = create_private_directories(directory);
   if (failed) {
     return unexpected(
         status(status_code::io_error, "create " + directory + ": " + failed.message()));

@@ -15,6 +15,7 @@
 #include "persistence/database/cluster_records.hpp"
 #include "persistence/database/snapshot_tables.hpp"
 #include "persistence/durable_file.hpp"
+#include "persistence/private_directory.hpp"
 #include "persistence/rocks_status.hpp"
 
 namespace troupe::persistence {
@@ -187,7 +188,7 @@ status check_records(rocksdb::DB& db, const snapshot_manifest& manifest) {
 status make_directory(const std::string& path) {
   std::error_code failed;
   std::filesystem::remove_all(path, failed);
-  std::filesystem::create_directories(path, failed);
+  failed = create_private_directories(path);
   return failed ? status(status_code::io_error, "create " + path + ": " + failed.message())
                 : status();
 }

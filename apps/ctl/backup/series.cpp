@@ -174,7 +174,13 @@ outcome backup_series::thin_out(const numbered& old, const std::vector<saved_gro
 void backup_series::note(const outcome& last) const {
   const auto path = directory_ / "FAILED";
   ::unlink(path.c_str());
-  if (!last) std::ofstream(path) << last.error().message << '\n';
+  if (last) return;
+  std::ofstream out(path);
+  // The message may name a tenant.
+  std::error_code failed;
+  std::filesystem::permissions(path, std::filesystem::perms::others_all,
+                               std::filesystem::perm_options::remove, failed);
+  if (!failed) out << last.error().message << '\n';
 }
 
 std::chrono::milliseconds backup_series::left_of(std::chrono::milliseconds interval) const {

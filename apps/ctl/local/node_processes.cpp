@@ -113,7 +113,7 @@ std::string node_processes::describe_exit(const child& node, const siginfo_t& ex
 outcome node_processes::start(child& node) {
   if (auto ports = check_ports_free(layout_, node.id); !ports) return ports;
   const durable::loopback_socket log(
-      open(node.log.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644));
+      open(node.log.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640));
   if (!log) return rejected("cannot write " + node.log + ": " + std::strerror(errno));
   node.log_start = lseek(log.descriptor(), 0, SEEK_END);
   const auto pid = spawn_node(command_of(node), log.descriptor());
