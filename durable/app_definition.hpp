@@ -234,6 +234,8 @@ class context_backend {
   virtual void add_dead_message(std::string_view name, std::string_view message,
                                 std::string why) = 0;
   virtual void destroy() = 0;
+  /// Another run takes the place of a finished one, whose events it must not show.
+  virtual void replace_run() {}
 
   /// Before each access but an erase. Throws if the table has another row type.
   virtual void check_table(std::string_view table, const row_type& type, bool is_write) = 0;

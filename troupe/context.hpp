@@ -193,7 +193,8 @@ class context {
   }
 
   /// Deletes the actor's fields, tables and timers when the handler returns. That includes what it
-  /// writes after this call, which gets a warning in the log. Messages, effects and events stay.
+  /// writes after this call, which gets a warning in the log. Messages and effects stay, and
+  /// events until the key has another actor.
   void destroy();
 
   /// Internal: a field that got a value other than its default after destroy(); otherwise empty.

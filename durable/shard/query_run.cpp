@@ -64,7 +64,11 @@ class query_run {
   reply operator()(const poll_query& query) const {
     auto problem = check_own_address(scope_, active_, query.actor);
     if (problem.code != error_code::ok) return failed_reply(std::move(problem));
-    return reply::ok(encode_reply(read_events(scope_.view, scope_.shard, query)));
+    auto page = read_events(scope_.view, scope_.shard, query);
+    if (query.after == start_of_living_actor && page.revision == 0 && !page.events.empty()) {
+      page = {.cursor = scope_.shard.cursor};
+    }
+    return reply::ok(encode_reply(page));
   }
 
   reply operator()(const schema_query& /*query*/) const {

@@ -183,6 +183,7 @@ encoded_outcome run_engine::give_up_key() {
                          "delete the run");
   }
   forget_run();
+  backend_.replace_run();
   forget_earlier_children(backend_);
   erase_progress(backend_);
   if (!header.has(run_mark::next_run) && backend_.count_rows(next_run_table) != 0) {

@@ -136,6 +136,9 @@ bool handler_run::commit(shard_write& w, outbox& messages) {
   }
   for (const auto& deadline : deadlines_) add_delayed(w, deadline);
   for (const auto& pending : effects_) add_effect(w, pending);
+  if (stores_new_actor() && w.supports(codec::feature::own_events)) {
+    erase_earlier_events(w, actor_, record_);
+  }
   for (auto& event : events_) append_event(w, actor_, record_, std::move(event));
   for (const auto& letter : dead_letters_) {
     durable::add_dead_letter(w, letter, letter.reason, false);
@@ -165,6 +168,13 @@ bool handler_run::commit(shard_write& w, outbox& messages) {
   record_.state = std::move(state_);
   w.batch.put(actor_key(actor_.type, actor_.key), encode_fields(record_));
   return has_changed;
+}
+
+bool handler_run::stores_new_actor() const {
+  if (record_.revision != 0) return replaces_run_;
+  return !is_destroyed_ && !stays_destroyed_ &&
+         (state_ != encoded_defaults || rows_.has_changes() || !events_.empty() ||
+          timer_count_ > 0);
 }
 
 void handler_run::commit_destruction(shard_write& w) {

@@ -127,6 +127,7 @@ class handler_run final : public live_backend {
   void add_dead_letter(std::string_view name, std::string why) override;
   void add_dead_message(std::string_view name, std::string_view message, std::string why) override;
   void destroy() override { is_destroyed_ = true; }
+  void replace_run() override { replaces_run_ = true; }
   void check_table(std::string_view table, const row_type& type, bool is_write) override {
     tables_.check(record_.tables_id, table, type, is_write);
   }
@@ -161,6 +162,8 @@ class handler_run final : public live_backend {
   template <class Command>
   run_result run_engine(const Command& command);
   void commit_run_change(shard_write& w);
+  /// Whether commit() stores an actor or a run that is not the key's last one.
+  [[nodiscard]] bool stores_new_actor() const;
   /// Whether the actor is a limit whose waiting requests the shard counts.
   [[nodiscard]] bool is_counted_limit() const;
   /// Before the tables of such a limit are written or discarded.
@@ -197,6 +200,7 @@ class handler_run final : public live_backend {
   std::string state_;  ///< the new one; empty after a query, whose migrate() must leave no trace
   bool is_destroyed_ = false;
   bool stays_destroyed_ = false;
+  bool replaces_run_ = false;
   bool is_of_worker_ = false;
   std::vector<work_item> messages_;  ///< a delayed one has its due time
   std::vector<work_item> deadlines_;

@@ -131,6 +131,10 @@ void erase_events(shard_write& w, const actor_address& actor) {
   if (last != 0) w.batch.put(event_key(erased.actor, last), encode_fields(event_record{}));
 }
 
+void erase_earlier_events(shard_write& w, const actor_address& actor, const actor_record& owner) {
+  if (owner.last_event >= oldest_event(w.record)) erase_events(w, actor);
+}
+
 bool drop_events_before(shard_write& w, std::uint64_t number) {
   const auto end = std::min(number, w.record.cursor.event);
   const auto stop = std::min(end, oldest_event(w.record) + w.limits.tick_rows_max);
@@ -164,8 +168,9 @@ poll_reply read_events(const state_view& view, const shard_record& shard, const 
     return false;
   });
   // Dropping the events of other actors does not expire a cursor.
-  if (newest_unread >= from &&
-      (from < oldest_event(shard) || has_erased_events(view, query.actor, from))) {
+  const bool is_from_start = query.after->epoch == 0 && from == 1;
+  if (newest_unread >= from && (from < oldest_event(shard) ||
+                                (!is_from_start && has_erased_events(view, query.actor, from)))) {
     return {.is_expired = true, .cursor = shard.cursor, .revision = owner.revision};
   }
   return out;

@@ -10,6 +10,10 @@
 
 namespace troupe::durable {
 
+/// The start of the history, like the default cursor, and the same to an earlier release. But it
+/// gives no events of an actor that no longer exists, so it suits a key's next user.
+inline constexpr event_cursor start_of_living_actor{.event = 1};
+
 /// Whether history may have been lost since the shard's last entry: in a new term, or in a restore.
 bool starts_epoch(const shard_record& shard, const command& entry);
 
@@ -24,12 +28,16 @@ void append_event(shard_write& w, const actor_address& actor, actor_record& owne
 /// Deletes the actor's events, and expires the cursors before its last one. Needs level 5.
 void erase_events(shard_write& w, const actor_address& actor);
 
+/// Likewise for a key that gets another actor. Reads nothing if no event of `owner` can be left.
+void erase_earlier_events(shard_write& w, const actor_address& actor, const actor_record& owner);
+
 /// Drops the events below this number, as many as one entry may. True if some are left.
 bool drop_events_before(shard_write& w, std::uint64_t number);
 
 /// May change an event's value. Returns false to leave the event out.
 using event_filter = std::function<bool(std::string& value)>;
 
+/// From the start of the history, events that were erased are no gap.
 poll_reply read_events(const state_view& view, const shard_record& shard, const poll_query& query,
                        const event_filter& select = {});
 

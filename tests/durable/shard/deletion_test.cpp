@@ -93,9 +93,10 @@ TEST_CASE("under random deletions and full queues, no watcher misses an event un
   test_shard s({.event_bytes_max = 1'000, .dead_letter_bytes_max = 1'000});
   std::mt19937 random(GENERATE(1U, 2U, 3U));
   std::map<std::string, std::pair<event_cursor, std::size_t>> unread;
+  const auto start = s.call("other", {{verb::note, "n"}}).cursor;
   for (int i = 0; i < 500; ++i) {
     const auto key = "person-" + std::to_string(random() % 4);
-    auto& [cursor, count] = unread[key];
+    auto& [cursor, count] = unread.try_emplace(key, start, 0).first->second;
     if (const auto choice = random() % 4; choice == 0) {
       order(s, actor_action::erase, key);
       s.drain();

@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 #include <random>
 
+#include "durable/shard/queues/event_log.hpp"
 #include "groups/index_margin.hpp"
 #include "tests/durable/shard/test_shard.hpp"
 
@@ -75,7 +76,8 @@ TEST_CASE("no poll has a silent gap while actors are destroyed and events are dr
   test_shard s({.event_bytes_max = 400});
   std::mt19937 random(GENERATE(1U, 2U));
   std::string published;  // by the actor "0"
-  std::vector<std::pair<event_cursor, std::size_t>> cursors{{{}, 0}};
+  std::vector<std::pair<event_cursor, std::size_t>> cursors{
+      {s.call("1", {{verb::note, "n"}}).cursor, 0}};
   std::size_t expired = 0;
   std::size_t complete = 0;
   for (int i = 0; i < 300; ++i) {
@@ -95,6 +97,28 @@ TEST_CASE("no poll has a silent gap while actors are destroyed and events are dr
   }
   CHECK(expired > 30);
   CHECK(complete > 100);
+}
+
+TEST_CASE("from level 8, a key's next actor deletes the events of its last one") {
+  const bool deletes = GENERATE(false, true);
+  test_shard s({}, probe_app(), true, 0,
+               deletes ? codec::group_level::level_8 : codec::group_level::level_7);
+  const auto behind = s.call("a", {{verb::publish, "1"}}).cursor;
+  const auto current = s.call("a", {{verb::publish, "2"}, {verb::destroy}}).cursor;
+  s.call("a", {});  // stores no actor
+  CHECK(texts_of(poll_after(s, "a", behind)) == "2");
+  CHECK(texts_of(poll_after(s, "a", {})) == "12");
+  const auto early = poll_after(s, "a", start_of_living_actor, 1);
+  CHECK(texts_of(early).empty());
+
+  s.call("a", {{GENERATE(verb::note, verb::put), "x"}});
+  s.call("a", {{verb::publish, "3"}});
+  for (const auto& start : {event_cursor{}, start_of_living_actor}) {
+    CHECK(texts_of(poll_after(s, "a", start)) == (deletes ? "3" : "123"));
+  }
+  CHECK(texts_of(poll_after(s, "a", behind)) == (deletes ? "expired" : "23"));
+  CHECK(texts_of(poll_after(s, "a", current)) == "3");
+  CHECK(texts_of(poll_after(s, "a", early.cursor)) == "3");
 }
 
 TEST_CASE("a cursor survives elections until its epoch is dropped") {
