@@ -1,5 +1,6 @@
 // Liveness and readiness, docs/reference/http.md.
 #include "http/admin/kind_sums.hpp"
+#include "http/public_readiness.hpp"
 #include "http/routes.hpp"
 #include "http/wire/json_answer.hpp"
 
@@ -74,8 +75,9 @@ void add_health_routes(router& routes, const view_ptr& view, const extensions_pt
             for (const auto& e : *extensions) {
               if (e.check_readiness) e.check_readiness(reasons);
             }
+            if (call->is_from_outsider()) reasons = without_group_keys(std::move(reasons));
             view->status([call, reasons](node_status node) {
-              drop_ordinary_groups(node);
+              call->is_from_outsider() ? drop_groups_of_kinds(node) : drop_ordinary_groups(node);
               call->post(
                   [call, answer = readiness_answer(reasons, node)] { call->respond(answer); });
             });

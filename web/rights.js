@@ -37,7 +37,7 @@ const matches = (pattern, text) =>
 
 /**
  * @param {Permission[]} permissions
- * @param {"r" | "w"} action
+ * @param {"r" | "w" | null} action null if only the place's own action permits it
  * @param {Place} place
  */
 export const permits = (permissions, action, place) =>
@@ -45,7 +45,7 @@ export const permits = (permissions, action, place) =>
     const covered = placeOf(permission.resource);
     return (
       covered !== null &&
-      ([action, "rw"].includes(permission.action) ||
+      ((action !== null && [action, "rw"].includes(permission.action)) ||
         matches(permission.action, place.action ?? "")) &&
       (covered.namespace === ACTORS) === (place.namespace === ACTORS) &&
       matches(covered.namespace, place.namespace) &&

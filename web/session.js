@@ -31,7 +31,7 @@ export const session = {
   },
   /**
    * Whether the node would let the user do it.
-   * @param {"r" | "w"} action
+   * @param {"r" | "w" | null} action
    * @param {import("./rights.js").Place} place
    */
   may: (action, place) =>
@@ -50,6 +50,20 @@ export const session = {
    */
   mayList: (app, type, prefix) =>
     session.may("r", { namespace: ACTORS, group: app, name: `${type}/${prefix}*`, action: "list" }),
+  /**
+   * Whether such a list may include the actors' fields.
+   * @param {string} app
+   * @param {string} type
+   * @param {string} prefix
+   * @returns {boolean}
+   */
+  mayListStates: (app, type, prefix) =>
+    session.may(null, {
+      namespace: ACTORS,
+      group: app,
+      name: `${type}/${prefix}*`,
+      action: "states",
+    }),
   /** Loads the current user, prompting for a name and password if necessary. */
   async begin() {
     try {

@@ -336,7 +336,8 @@ failure cluster_client::explained(failure failed) const {
   const bool is_unsure = failed.exit_code == exit_outcome_unknown;
   const auto asked = is_unsure ? std::vector{endpoints_[current_]} : endpoints_;
   for (const auto& endpoint : asked) {
-    const auto ready = attempt(endpoint, tls_, {"GET", "/health/ready", {}, {}}, readiness_timeout);
+    const auto ready =
+        attempt(endpoint, tls_, with_token({"GET", "/health/ready", {}, {}}), readiness_timeout);
     if (!ready) continue;
     const auto state = read_json<nlohmann::json>(ready->body).value;
     if (!state.is_object() || !state.contains("reasons")) continue;

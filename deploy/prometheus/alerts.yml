@@ -100,6 +100,11 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} and another node hold different data in group {{ $labels.group }}"
+      - alert: TroupeKindReplicasDiffer
+        expr: troupe_kind_replicas_differ > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} and another node hold different data in a group of kind {{ $labels.kind }}: see troupectl doctor"
       - alert: TroupeDiskSlow
         expr: >
           rate(troupe_write_stage_seconds_sum{stage="sync"}[5m])

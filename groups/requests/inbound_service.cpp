@@ -132,6 +132,7 @@ void inbound_service::requests(std::vector<codec::request> arrived,
       if (r.kind == codec::request_kind::query || r.kind == codec::request_kind::query_local) {
         done = checked_again(check_, *client, r, std::move(done));
       }
+      if (filter_) done = filter_(*client, r, std::move(done));
     }
     if (r.group == codec::catalog_name && catalog_) {
       ask_catalog(r, std::move(done));

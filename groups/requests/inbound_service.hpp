@@ -45,6 +45,12 @@ class inbound_service : public actors::peer_service {
   /// Checks each request of a native client. Call it before any client can be admitted.
   void check_client_requests(request_check check) { check_ = std::move(check); }
 
+  using reply_filter =
+      std::function<completion(const std::string& user, const codec::request& r, completion done)>;
+  /// Each reply to a permitted request of a native client passes the completion that `filter`
+  /// returns. Call it before any client can be admitted.
+  void filter_client_replies(reply_filter filter) { filter_ = std::move(filter); }
+
   using catalog_handler = std::function<void(codec::catalog_request request,
                                              std::chrono::milliseconds timeout, completion done)>;
   /// Takes the requests to codec::catalog_name. Call it before any client can be admitted.
@@ -63,6 +69,7 @@ class inbound_service : public actors::peer_service {
   std::atomic<bool> is_closed_{false};
   std::shared_ptr<const neighbours> parts_;  ///< null: other nodes ask none
   request_check check_;
+  reply_filter filter_;
   catalog_handler catalog_;
 };
 

@@ -181,10 +181,14 @@ authenticator::user_or_denial authenticator::by_token(const std::string& token) 
   if (token.starts_with(end_user_token_prefix)) return raft::unexpected(not_for_end_users());
   if (is_service_token(token)) {
     if (!accounts_->is_loaded()) return raft::unexpected(accounts_not_current());
-    if (auto owner = accounts_->owner_of_token(hash_of_secret(token))) return *std::move(owner);
+    auto hash = hash_of_secret(token);
+    if (auto owner = accounts_->owner_of_token(hash)) {
+      return credential{.user = *std::move(owner), .service_token = std::move(hash)};
+    }
     return deny_by_accounts("the service token is unknown, was revoked, or has ended in a restore");
   }
-  const auto claims = signer_->read(token, now_s());
+  std::uint64_t expiry_s = 0;
+  const auto claims = signer_->read(token, now_s(), &expiry_s);
   if (!claims) return deny(std::string(text_of(claims.error())));
   if (!accounts_->is_loaded()) return raft::unexpected(accounts_not_current());
   const auto account = accounts_->find(claims->user);
@@ -193,7 +197,7 @@ authenticator::user_or_denial authenticator::by_token(const std::string& token) 
       (!claims->fingerprint.empty() && claims->fingerprint != account->fingerprint)) {
     return deny_by_accounts(std::string(text_of(token_fault::expired)));
   }
-  return claims->user;
+  return credential{claims->user, claims->revision, expiry_s};
 }
 
 void authenticator::by_end_user_token(const std::string& token,
@@ -259,10 +263,13 @@ void authenticator::check_password(const std::string& user, const std::string& p
     return done(deny(unknown_user()));
   }
   const auto account = accounts_->find(user);
-  const asked what{user, password, account ? account->hash : nobodys_hash};
+  const auto revision = account ? account->revision : 0;
+  const asked what{user, password, account ? account->hash : nobodys_hash, revision};
   const auto& hash = std::get<2>(what);
   const auto now = verified_passwords::clock::now();
-  if (account && verified_.contains(user, password, hash, now)) return done(user);
+  if (account && verified_.contains(user, password, hash, now)) {
+    return done(credential{user, revision});
+  }
   // One that a client repeats with each request costs no more than a right one.
   if (refused_.contains(user, password, hash, now)) return done(deny_by_accounts(unknown_user()));
   {
@@ -279,16 +286,19 @@ void authenticator::check_password(const std::string& user, const std::string& p
 }
 
 void authenticator::compare(const asked& what, bool is_known, const std::string& address) {
-  const auto& [user, password, hash] = what;
+  const auto& [user, password, hash, unused_revision] = what;
   const bool taken = hasher_.compare(
       password, hash, [] { return false; },
       [this, what, is_known, address](bool equal) {
-        const auto& [who, said, compared] = what;
+        const auto& [who, said, compared, revision] = what;
         const auto now = verified_passwords::clock::now();
         const bool is_right = is_known && equal;
         (is_right ? verified_ : refused_).insert(who, said, compared, now);
         if (is_right) attempts_.succeeded(who, address, now);
-        answer(what, is_right ? user_or_denial(who) : deny_by_accounts(unknown_user()));
+        // The password may have changed while it was compared.
+        const credential checked{who, revision};
+        const bool lasts = is_right && !checked.is_revoked(*accounts_);
+        answer(what, lasts ? user_or_denial(checked) : deny_by_accounts(unknown_user()));
       });
   if (!taken) {
     answer(what,
@@ -316,6 +326,14 @@ void authenticator::stop() {
   dropped.swap(checked_now_);
 }
 
+bool authenticator::has_administrator_token(const request& r) const {
+  const auto form = credentials_in_head(r);
+  const auto token = token_in(r, form ? *form : parameters());
+  if (token.empty()) return false;
+  const auto sender = by_token(token);
+  return sender && accounts_->is_administrator(sender->user);
+}
+
 bool authenticator::is_server(const request& r) const {
   if (!settings_.enabled || settings_.identity_key.empty()) return false;
   const auto value = r.header(settings_.identity_key).value_or("");
@@ -324,10 +342,10 @@ bool authenticator::is_server(const request& r) const {
          CRYPTO_memcmp(value.data(), expected.data(), expected.size()) == 0;
 }
 
-std::optional<std::string> authenticator::token_for(const std::string& user) const {
-  const auto account = accounts_->find(user);
-  if (!signer_ || !account) return std::nullopt;
-  return signer_->sign({user, account->revision, account->fingerprint}, now_s());
+std::optional<std::string> authenticator::token_for(const credential& checked) const {
+  const auto account = accounts_->find(checked.user);
+  if (!signer_ || !account || account->revision != checked.revision) return std::nullopt;
+  return signer_->sign({checked.user, account->revision, account->fingerprint}, now_s());
 }
 
 }  // namespace troupe::http

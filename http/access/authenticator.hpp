@@ -18,6 +18,7 @@
 #include "http/access/access_token.hpp"
 #include "http/access/account_barrier.hpp"
 #include "http/access/account_table.hpp"
+#include "http/access/credential.hpp"
 #include "http/access/end_user_token.hpp"
 #include "http/access/host_rule.hpp"
 #include "http/access/password_attempts.hpp"
@@ -74,7 +75,7 @@ denial not_for_end_users();
 /// Any thread.
 class authenticator {
  public:
-  using user_or_denial = raft::expected<std::string, denial>;
+  using user_or_denial = raft::expected<credential, denial>;
   /// Called once: at once, or on another thread.
   using completion = std::function<void(user_or_denial)>;
   using end_user_or_denial = raft::expected<end_user_signer::claims_ptr, denial>;
@@ -115,13 +116,15 @@ class authenticator {
   /// By the accounts that this node has now.
   [[nodiscard]] user_or_denial by_token(const std::string& token) const;
   [[nodiscard]] bool is_server(const request& r) const;
+  /// In its headers or query, and by the accounts that this node has now.
+  [[nodiscard]] bool has_administrator_token(const request& r) const;
 
-  /// Nothing when the user is unknown or authentication is off.
-  [[nodiscard]] std::optional<std::string> token_for(const std::string& user) const;
+  /// Nothing when the password has changed since it was checked, or authentication is off.
+  [[nodiscard]] std::optional<std::string> token_for(const credential& checked) const;
 
  private:
-  /// A user, a password, and the hash that it is compared with.
-  using asked = std::tuple<std::string, std::string, std::string>;
+  /// A user, a password, the hash that it is compared with, and the account's revision.
+  using asked = std::tuple<std::string, std::string, std::string, std::uint64_t>;
 
   [[nodiscard]] std::uint64_t now_s() const { return now_ms_() / 1'000; }
   [[nodiscard]] end_user_or_denial check_end_user_token(const std::string& token) const;

@@ -158,6 +158,7 @@ void guard::admit(const exchange_ptr& call, const access_need& need,
   if (!who_->settings().enabled) return pass();
   const bool is_small = lets_strangers_send(r.path.size() + r.query.size() + r.body.size());
   if (need.what == access_class::open) {
+    if (!is_small || !who_->has_administrator_token(r)) call->set_from_outsider();
     if (is_small) return pass();
     return call->respond(
         answer_of({error_code::too_large,
@@ -230,6 +231,12 @@ bool guard::may_as_end_user(const end_user_claims& claims, const asked& a) const
 
 bool guard::confirm(const exchange_ptr& call, const access_need& need) const {
   if (!call->end_user() && (!is_enabled() || who_->is_server(call->request()))) return true;
+  if (const auto& with = call->signed_in()) {
+    if (const auto why = with->why_ended(who_->accounts(), who_->now_ms()); !why.empty()) {
+      call->respond(refusal_(call->request(), {403, std::string(why)}));
+      return false;
+    }
+  }
   const auto is_permitted = [this, call, need] {
     return may(call->user(), {call, need, nullptr, {}});
   };
@@ -250,7 +257,9 @@ void guard::identify(const exchange_ptr& call, const parameters& form,
   who_->recognise(call->request(), form, [this, call, then](const auto& who) {
     // Perhaps on a thread of the hasher, which handlers must not hold up.
     call->post([this, call, then, who] {
-      who ? (*then)(*who) : call->respond(refusal_(call->request(), who.error()));
+      if (!who) return call->respond(refusal_(call->request(), who.error()));
+      call->set_signed_in(std::make_shared<const credential>(*who));
+      (*then)(who->user);
     });
   });
 }

@@ -6,7 +6,9 @@
 #include "durable/encoding/start_signal.hpp"
 #include "durable/host/worker_host.hpp"
 #include "durable/trace_link.hpp"
+#include "durable/workflow/public_errors.hpp"
 #include "groups/requests/write_trace.hpp"
+#include "http/access/client_replies.hpp"
 #include "http/access/guard.hpp"
 #include "http/actors/run_checks.hpp"
 #include "http/actors/run_wait.hpp"
@@ -25,11 +27,21 @@ constexpr std::string_view unsent_response =
 struct called_handler {
   std::shared_ptr<const durable::schema> active;
   const durable::schema_handler* described;
+  const guard* door;
+  std::string run_handler;                           ///< its name; empty unless the actor is a run
   std::optional<std::chrono::seconds> wait{};        ///< that the response confirms
   std::optional<durable::shard_place> lane_shard{};  ///< of a call with a lane
   bool has_position = false;                         ///< likewise
   bool is_forwarded = false;                         ///< see forwarded_header
   bool is_start_again = false;                       ///< it returns a bool, unlike `described`
+
+  [[nodiscard]] durable::call_reply reply_for(const exchange& call,
+                                              const troupe::response& r) const {
+    auto reply = reply_in<durable::call_reply>(r);
+    const bool may_have_exception = reply.failure.code != error_code::ok || !run_handler.empty();
+    if (!may_have_exception || !hides_exceptions(*door, call)) return reply;
+    return durable::public_reply(std::move(reply), run_handler);
+  }
 
   /// Nullopt if the value needs more than `json_bytes_max`, and that is below the limit.
   [[nodiscard]] std::optional<response> response_to(const durable::call_reply& reply,
@@ -71,11 +83,11 @@ struct called_handler {
   /// On the connection's strand. The size of the JSON shows only while it is written.
   void respond(const exchange_ptr& call, const troupe::response& r, durable::json_form form) const {
     if (r.data.size() <= inline_json_bytes_max) {
-      auto out = response_to(reply_in<durable::call_reply>(r), form, inline_json_bytes_max);
+      auto out = response_to(reply_for(*call, r), form, inline_json_bytes_max);
       if (out) return call->respond(*std::move(out));
     }
     auto work = [call, called = *this, r, form] {
-      const auto reply = reply_in<durable::call_reply>(r);
+      const auto reply = called.reply_for(*call, r);
       respond_within_budget(call,
                             called.response_to(reply, form, durable::json_output_bytes_max).value(),
                             !called.described->is_query);
@@ -91,9 +103,10 @@ completion respond_to_call(const exchange_ptr& call, const called_handler& calle
                            durable::json_form form) {
   return on_strand(
       call, [call, called, form](const troupe::response& r) { called.respond(call, r, form); },
-      [](const error& why) {
-        return is_lane_limit(why) ? no_lane_response("the shard has too many lanes")
-                                  : answer_of(why);
+      [call, door = called.door](const error& why) {
+        if (is_lane_limit(why)) return no_lane_response("the shard has too many lanes");
+        if (!hides_exceptions(*door, *call)) return answer_of(why);
+        return answer_of(durable::public_error(without_processor_exception(why)));
       });
 }
 
@@ -267,7 +280,8 @@ void call_by_schema(const exchange_ptr& call, const app_ptr& app, const actor_pa
   const bool is_query = described && (*described)->is_query;
   if (late.may_differ && !late.door->confirm(call, need_of_call(is_query))) return;
   if (!described) return call->respond(answer_of(described.error()));
-  const called_handler called{std::move(active), *described};
+  const bool is_run = active->actors.at(path.actor.type).is_workflow;
+  const called_handler called{std::move(active), *described, late.door, is_run ? path.name : ""};
   if (call->request().body.size() <= inline_json_bytes_max) {
     return send_actor_call(call, app, path, called, late,
                            message_in(call->request(), *app, path, called));

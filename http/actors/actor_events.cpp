@@ -1,5 +1,7 @@
 #include "http/actors/actor_events.hpp"
 
+#include "durable/shard/queues/event_log.hpp"
+#include "durable/workflow/public_errors.hpp"
 #include "http/actors/event_feed.hpp"
 
 namespace troupe::http {
@@ -16,10 +18,22 @@ void watch_actor(const exchange_ptr& call, const app_ptr& app, const actor_path&
   }
   const auto given = parameters_of_read(call->request());
   if (!given) return call->respond(given.error());
-  const auto poll = [app](const durable::poll_query& sent, const query_options& options,
-                          completion done) { return app->poll(sent, options, std::move(done)); };
-  const auto to_json = [app, shard, active, name = path.actor.type, form = given->form](
-                           std::string_view value, std::size_t bytes_max) {
+  const auto poll = [app, is_end_user = call->end_user() != nullptr](
+                        durable::poll_query sent, const query_options& options, completion done) {
+    // A page may watch its key before the first call, while the last user's events are stored.
+    if (is_end_user && sent.after == durable::event_cursor{}) {
+      sent.after = durable::start_of_living_actor;
+    }
+    return app->poll(sent, options, std::move(done));
+  };
+  const auto to_json = [app, shard, active, name = path.actor.type, form = given->form,
+                        is_run = (*type)->is_workflow, &door,
+                        call](std::string_view value, std::size_t bytes_max) {
+    std::string shown;
+    if (is_run && hides_exceptions(door, *call)) {
+      shown = durable::public_run_value(value);
+      value = shown;
+    }
     auto current = output_schema(app, shard);
     if (current->version < active->version || !current->actors.contains(name)) current = active;
     return json_of_value(*current, current->actors.at(name).event, value, bytes_max, form);

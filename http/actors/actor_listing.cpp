@@ -114,15 +114,21 @@ response describe_states(const durable::schema& active, const std::string& type,
 
 }  // namespace
 
-void list_actors(const exchange_ptr& call, const app_ptr& app, const actor_path& path) {
+void list_actors(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
+                 const guard& door) {
   const auto given = parameters_of_read(call->request());
   if (!given) return call->respond(given.error());
   const auto active = app->active_schema(0);
-  if (given->query.values.find("runs") && is_workflow_in(*active, path.actor.type)) {
-    return list_runs(call, app, path.actor.type, *given);
+  const bool is_workflow = is_workflow_in(*active, path.actor.type);
+  if (given->query.values.find("runs") && is_workflow) {
+    return list_runs(call, app, path.actor.type, *given, hides_exceptions(door, *call));
   }
   const auto query = read_list_query(*active, path.actor.type, given->query);
   if (!query) return call->respond(query.error());
+  if (query->wants_states && is_workflow && call->end_user()) {
+    return call->respond(answer_of(
+        403, "forbidden", "an end user cannot list the states of runs; use runs=list instead"));
+  }
   const auto with_states = [app, type = path.actor.type,
                             form = given->form](durable::actors_reply page) {
     return describe_states(*output_schema(app, 0), type, std::move(page), form);

@@ -7,6 +7,7 @@
 
 namespace troupe::http {
 
-void list_actors(const exchange_ptr& call, const app_ptr& app, const actor_path& path);
+void list_actors(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
+                 const guard& door);
 
 }  // namespace troupe::http

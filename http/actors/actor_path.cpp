@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "durable/encoding/start_signal.hpp"
+#include "http/access/client_replies.hpp"
+#include "http/access/guard.hpp"
 #include "processors/configuration/narrow_actions.hpp"
 
 namespace troupe::http {
@@ -36,11 +38,15 @@ std::vector<resource> addressed_actor(const request& r, const form_ptr& /*form*/
 
 /// Only a permission that ends in a wildcard matches the final '*', and it then covers every key
 /// with the prefix. So neither a page nor its `next` needs to be filtered.
-std::vector<resource> listed_actors(const request& r, const form_ptr& form) {
+std::string listed_keys(const request& r) {
   parameters given;
   const auto prefix = given.add_form(r.query) ? given.find("prefix") : std::nullopt;
+  return std::string(prefix.value_or("")) + '*';
+}
+
+std::vector<resource> listed_actors(const request& r, const form_ptr& form) {
   auto all = addressed_actor(r, form);
-  all.front().name.append(prefix.value_or("")).append("*");
+  all.front().name += listed_keys(r);
   all.front().action =
       asks_for_states(r) ? processors::auth::action_states : processors::auth::action_list;
   return all;
@@ -70,13 +76,6 @@ bool names_query(const durable::app_definition& app, const actor_path& path) {
   const auto* const type = app.find_actor(path.actor.type);
   const auto* const called = type == nullptr ? nullptr : type->find_handler(path.name);
   return called != nullptr && called->is_query;
-}
-
-bool has_indexes(const durable::hosted_app& app, const actor_path& path) {
-  const auto stored = app.definition().has_workers ? app.active_schema(0) : nullptr;
-  const auto& types = (stored ? *stored : app.definition().schema).actors;
-  const auto type = types.find(path.actor.type);
-  return type != types.end() && !type->second.indexes.empty();
 }
 
 }  // namespace
@@ -109,14 +108,22 @@ access_need actor_need_of(const request& r, const actor_path& path,
   const auto how = mode_of(r.method);
   if (path.is_openapi() || path.is_of_tokens()) return {access_class::signed_in, how};
   if (path.segments == 2) {
-    // A state may have fields that its queries withhold, so r shows only those of indexed types.
-    const bool is_hidden = asks_for_states(r) && (app == nullptr || !has_indexes(*app, path));
-    return {access_class::permitted, is_hidden ? access_mode::narrow : how, listed_actors, true};
+    // A state may have fields that its queries withhold, so r does not include it.
+    return {access_class::permitted, asks_for_states(r) ? access_mode::narrow : how, listed_actors,
+            true};
   }
   // An inspection also shows the messages of other actors.
   if (path.segments < 4) return {access_class::administrator, how};
   return need_of_call(how == access_mode::read ||
                       (app != nullptr && names_query(app->definition(), path)));
+}
+
+bool hides_exceptions(const guard& door, const exchange& call) {
+  if (call.end_user()) return true;
+  if (call.user().empty()) return false;  // another node, or authentication is off
+  auto path = parse_actor_path(call.request()).value();
+  if (path.segments == 2) path.actor.key = listed_keys(call.request());
+  return !sees_exceptions(door.who().accounts(), call.user(), path.app, path.actor);
 }
 
 }  // namespace troupe::http

@@ -13,6 +13,8 @@
 
 namespace troupe::http {
 
+class guard;
+
 inline constexpr std::string_view actors_root = "/actors/v1";
 inline constexpr std::string_view actors_prefix = "/actors/v1/";
 /// No type has this name.
@@ -42,5 +44,9 @@ access_need need_of_call(bool is_query);
 
 /// `app` is null if the node has no app of that name.
 access_need actor_need_of(const request& r, const actor_path& path, const durable::hosted_app* app);
+
+/// For an admitted call, watch or list: whether the sender gets only the texts of rejections. That
+/// holds for every end user. From any thread.
+bool hides_exceptions(const guard& door, const exchange& call);
 
 }  // namespace troupe::http

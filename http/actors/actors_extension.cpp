@@ -49,7 +49,7 @@ void serve_actor_request(const guard& door, const exchange_ptr& call, const app_
   }
   if (r.method == "POST") return call->respond(wrong_actor_method(r, "GET, HEAD"));
   if (path.is_openapi()) return serve_openapi_document(call, app);
-  if (path.segments == 2) return list_actors(call, app, path);
+  if (path.segments == 2) return list_actors(call, app, path, door);
   if (path.segments == 3) return inspect_actor(call, app, path);
   if (path.name != "events") return call->respond(wrong_actor_method(r, "POST"));
   watch_actor(call, app, path, door);

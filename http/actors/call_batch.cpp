@@ -285,6 +285,7 @@ class line_exchange final : public batched_call,
       request_.headers.push_back(header);
     }
     set_user(batch_->whole().user());
+    set_signed_in(batch_->whole().signed_in());
     set_end_user(batch_->whole().end_user());
     if (!line_.watch || batch_->paced() == nullptr) return;
     pacing = &watch_;
@@ -333,7 +334,7 @@ class line_exchange final : public batched_call,
     try {
       work();
     } catch (const std::exception& e) {
-      respond(answer_of(500, "internal", e.what()));
+      respond(answer_of(500, "internal", end_user() ? "an unexpected exception" : e.what()));
     }
   }
 

@@ -3,6 +3,8 @@
 #include <map>
 #include <utility>
 
+#include "durable/workflow/public_errors.hpp"
+
 namespace troupe::http {
 namespace {
 
@@ -12,18 +14,19 @@ response run_page_response(const char* name, nlohmann::ordered_json items, const
   return json_answer({{name, std::move(items)}, {"next", std::move(next)}});
 }
 
-response describe_runs(const run_page& page) {
+response describe_runs(const run_page& page, bool is_public) {
   const auto time = [](const std::optional<std::uint64_t>& ms) {
     return ms ? nlohmann::ordered_json(*ms) : nlohmann::ordered_json();
   };
   auto runs = nlohmann::ordered_json::array();
   for (const auto& run : page.runs) {
-    runs.push_back({{"key", run.key},
-                    {"phase", run.phase},
-                    {"version", run.version},
-                    {"error", run.error},
-                    {"started_ms", time(run.started_ms)},
-                    {"ended_ms", time(run.ended_ms)}});
+    runs.push_back(
+        {{"key", run.key},
+         {"phase", run.phase},
+         {"version", run.version},
+         {"error", is_public ? durable::public_run_error(run.phase, run.error) : run.error},
+         {"started_ms", time(run.started_ms)},
+         {"ended_ms", time(run.ended_ms)}});
   }
   return run_page_response("runs", std::move(runs), page);
 }
@@ -41,7 +44,7 @@ response describe_run_counts(const run_page& page) {
 }  // namespace
 
 void list_runs(const exchange_ptr& call, const app_ptr& app, const std::string& type,
-               const read_parameters& given) {
+               const read_parameters& given, bool is_public) {
   const auto wanted = given.query.values.find("runs");
   const bool is_list = wanted == "list";
   if (!is_list && wanted != "count") {
@@ -59,8 +62,8 @@ void list_runs(const exchange_ptr& call, const app_ptr& app, const std::string& 
   search_runs(call, app,
               {*std::move(filter), std::string(query->values.find("from").value_or("")),
                is_list ? *limit : searched_runs_max, given.options},
-              [call, is_list](const run_page& page) {
-                call->respond(is_list ? describe_runs(page) : describe_run_counts(page));
+              [call, is_list, is_public](const run_page& page) {
+                call->respond(is_list ? describe_runs(page, is_public) : describe_run_counts(page));
               });
 }
 

@@ -8,7 +8,8 @@
 
 namespace troupe::http {
 
+/// With `is_public`, the errors leave out unexpected exceptions.
 void list_runs(const exchange_ptr& call, const app_ptr& app, const std::string& type,
-               const read_parameters& given);
+               const read_parameters& given, bool is_public);
 
 }  // namespace troupe::http

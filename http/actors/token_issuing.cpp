@@ -62,11 +62,7 @@ std::vector<access_mode> modes_to_pass_on(const durable::schema& active, const s
     if (!handler) return {read, write};
     return {(*handler)->is_query ? read : write};
   }
-  if (action == auth::action_states) {
-    const auto described = active.actors.find(type);
-    return {described == active.actors.end() || described->second.indexes.empty() ? narrow : read};
-  }
-  if (action == auth::action_issue) return {narrow};
+  if (action == auth::action_states || action == auth::action_issue) return {narrow};
   if (action == "rw") return {read, write};
   return {action == "w" ? write : read};
 }

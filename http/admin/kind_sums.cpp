@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "codec/group_name.hpp"
 #include "codec/short_listing.hpp"
 
 namespace troupe::http {
@@ -41,6 +42,7 @@ kind_sums sum_up_kinds(const node_status& node) {
     sum.led += group.available && group.core.soft.role == raft::role::leader ? 1 : 0;
     sum.leaderless += stays_leaderless(group) ? 1 : 0;
     sum.with_problem += has_problem(group) ? 1 : 0;
+    sum.differing += group.replicas_differ ? 1 : 0;
     sum.pending_proposals += group.pending_proposals;
     sum.lag_entries = std::max(sum.lag_entries, lag_of(node, group.core));
     sum.apply_longest = std::max(sum.apply_longest, group.apply_longest);
@@ -64,6 +66,14 @@ void drop_ordinary_groups(node_status& node, const std::string& kept) {
   std::erase_if(node.unregistered, [&](const auto& g) {
     return g.stored.is_of_kind && g.stored.name != kept && !listing.shows(g.stored.name);
   });
+}
+
+void drop_groups_of_kinds(node_status& node) {
+  // A stored group's kind may be unknown, such as when the program no longer adds it.
+  std::erase_if(node.unregistered, [](const auto& g) {
+    return g.stored.is_of_kind || !codec::kind_named_by(g.stored.name).empty();
+  });
+  std::erase_if(node.groups, [](const auto& g) { return g.is_of_kind; });
 }
 
 }  // namespace troupe::http

@@ -16,6 +16,7 @@ struct kind_sum {
   std::uint64_t led = 0;  ///< by this node
   std::uint64_t leaderless = 0;
   std::uint64_t with_problem = 0;
+  std::uint64_t differing = 0;  ///< from a replica on another node
   std::uint64_t pending_proposals = 0;
   // The highest of any one replica.
   std::uint64_t lag_entries = 0;
@@ -28,5 +29,8 @@ kind_sums sum_up_kinds(const node_status& node);
 /// Leaves of each kind only the group `kept`, and a few that need attention: first those with a
 /// problem, and then those that have had no leader for a second.
 void drop_ordinary_groups(node_status& node, const std::string& kept = {});
+
+/// Leaves no group of a kind, because their names may be those of customers.
+void drop_groups_of_kinds(node_status& node);
 
 }  // namespace troupe::http

@@ -17,6 +17,8 @@ constexpr metrics::metric_of<kind_sum> kind_gauges[] = {
      metrics::gauge, [](const auto& k) { return metrics::number(k.leaderless); }},
     {"troupe_kind_problems", "Those of its replicas that have a problem", metrics::gauge,
      [](const auto& k) { return metrics::number(k.with_problem); }},
+    {"troupe_kind_replicas_differ", "Those of its replicas whose data differs from another node's",
+     metrics::gauge, [](const auto& k) { return metrics::number(k.differing); }},
     {"troupe_kind_pending_proposals", "Writes to the kind's groups that wait for a response",
      metrics::gauge, [](const auto& k) { return metrics::number(k.pending_proposals); }},
     {"troupe_kind_lag_entries",

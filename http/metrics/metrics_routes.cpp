@@ -273,9 +273,9 @@ void add_requests(std::vector<MetricFamily>& all, const request_counts& requests
   all.push_back(std::move(times));
 }
 
-std::string text_of(const node_status& node, const metrics_sources& from) {
+std::string text_of(const node_status& node, const metrics_sources& from, bool is_for_outsider) {
   auto listed = node;
-  drop_ordinary_groups(listed);
+  is_for_outsider ? drop_groups_of_kinds(listed) : drop_ordinary_groups(listed);
   auto all = families_of_groups(listed);
   all.push_back(problem_family(listed));
   all.push_back(exception_family(listed));
@@ -303,7 +303,10 @@ void add_metrics_routes(router& routes, const view_ptr& view, const metrics_sour
   routes.add("GET", "/metrics", [view, from](const exchange_ptr& call, const std::string&) {
     view->status([call, from](const node_status& node) {
       post_aside(call, [call, from, node] {
-        call->respond({200, text_of(node, from), "text/plain; version=0.0.4; charset=utf-8", {}});
+        call->respond({200,
+                       text_of(node, from, call->is_from_outsider()),
+                       "text/plain; version=0.0.4; charset=utf-8",
+                       {}});
       });
     });
   });

@@ -18,6 +18,7 @@ class write_trace;
 
 namespace troupe::http {
 
+struct credential;
 struct end_user_claims;
 struct route_tally;
 
@@ -99,14 +100,23 @@ class exchange {
   [[nodiscard]] const std::string& user() const { return user_; }
   /// Before the handler runs.
   void set_user(std::string name) { user_ = std::move(name); }
+  /// What the user signed in with. Null without authentication, and for an end user.
+  [[nodiscard]] const std::shared_ptr<const credential>& signed_in() const { return signed_in_; }
+  void set_signed_in(std::shared_ptr<const credential> with) { signed_in_ = std::move(with); }
   /// Null unless the request has the token of an end user, whose caller is then user().
   [[nodiscard]] const std::shared_ptr<const end_user_claims>& end_user() const { return end_user_; }
   void set_end_user(std::shared_ptr<const end_user_claims> claims) {
     end_user_ = std::move(claims);
   }
+  /// For a route that needs no credentials: authentication is on, and the request has no token of
+  /// an administrator. Its response must not name a tenant.
+  [[nodiscard]] bool is_from_outsider() const { return is_from_outsider_; }
+  void set_from_outsider() { is_from_outsider_ = true; }
 
  private:
+  bool is_from_outsider_ = false;
   std::string user_;
+  std::shared_ptr<const credential> signed_in_;
   std::shared_ptr<const end_user_claims> end_user_;
   /// Ends with its last reader: a request that waits long does not hold its parameters twice.
   mutable std::weak_ptr<const parameters> form_;

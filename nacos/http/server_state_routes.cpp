@@ -3,6 +3,7 @@
 #include "http/access/access_services.hpp"
 #include "http/dialect/nacos_result.hpp"
 #include "http/dialect/naming_parameters.hpp"
+#include "http/public_readiness.hpp"
 #include "http/wire/json_answer.hpp"
 #include "nacos/config/config_table.hpp"
 #include "nacos/http/nacos_extension.hpp"
@@ -70,6 +71,7 @@ void add_server_state_routes(router& routes, const view_ptr& view, const nacos_p
     return [view, access, naming, configs, told](const exchange_ptr& call, const std::string&) {
       view->readiness([call, access, naming, configs, told](std::vector<std::string> reasons) {
         add_unloaded(reasons, access, *naming.catalogue, *configs);
+        if (call->is_from_outsider()) reasons = without_group_keys(std::move(reasons));
         call->respond(told(unreadiness(reasons)));
       });
     };

@@ -118,13 +118,20 @@ tests:
           - exp_labels: {severity: warning, group: orders, instance: a}
             exp_annotations: {summary: "the processor of group orders throws exceptions on a: see its log"}
       - {eval_time: 20m, alertname: TroupeProcessorThrows, exp_alerts: []}
-  - name: a kind alerts for new exceptions, and for a lag that lasts
+  - name: a kind alerts for new exceptions, for different data, and for a lag that lasts
     interval: 1m
     input_series:
       - {series: 'troupe_kind_processor_exceptions_total{kind="tenant",instance="a"}', values: "0x3 2x20"}
       - {series: 'troupe_kind_lag_entries{kind="tenant",instance="a"}', values: "20000x3 0x3 20000x20"}
       - {series: 'troupe_kind_lag_entries{kind="tenant",instance="b"}', values: "0x28"}
+      - {series: 'troupe_kind_replicas_differ{kind="tenant",instance="a"}', values: "0x3 2x20"}
     alert_rule_test:
+      - {eval_time: 2m, alertname: TroupeKindReplicasDiffer, exp_alerts: []}
+      - eval_time: 5m
+        alertname: TroupeKindReplicasDiffer
+        exp_alerts:
+          - exp_labels: {severity: critical, kind: tenant, instance: a}
+            exp_annotations: {summary: "a and another node hold different data in a group of kind tenant: see troupectl doctor"}
       - eval_time: 5m
         alertname: TroupeKindThrows
         exp_alerts:

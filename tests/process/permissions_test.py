@@ -40,8 +40,8 @@ TYPES = {"shop": "order", "idle": "Counter"}
 
 
 def permitted_by(app):
-    """The routes of each action. Only the worker app's type has an index."""
-    reads = {"query", "watch", "list", *(["states"] if app == "idle" else [])}
+    """The routes of each action. The worker app's type has an index, which changes nothing."""
+    reads = {"query", "watch", "list"}
     writes = {"command", "other command"}
     return {"r": reads, "w": writes, "rw": reads | writes, "call:*": writes | {"query"},
             "call:" + ROUTES[app]["command"][1].rpartition("/")[2]: {"command"},
@@ -224,7 +224,7 @@ class EndUsersTest(PermissionsCase):
         self.ctl("permission", "grant", "reader", "@actor:*:*", "issue", "call:pla*")
         for action in ("r", "call:show", "watch", "list", "call:place", "call:plan*"):
             self.issue(issuer, "shop", action)
-        self.issue(issuer, "idle", "states")
+        self.issue(issuer, "idle", "states", status=403)
         for action in ("w", "rw", "call:pay", "call:*", "call:later", "states"):
             self.assertIn(action, self.issue(issuer, "shop", "watch", action, status=403))
         for place in ({"prefix": ""}, {"keys": ["a1", "b1"]}):

@@ -69,7 +69,7 @@ export function actorList(app, { query }, filters) {
   const pageOf = (type) => (isWorkflow(type) ? "run" : "actor");
   /** A run's state includes its whole journal. */
   const hasFields = () =>
-    !isWorkflow(types.value) && (session.isAdministrator || indexes().length > 0);
+    !isWorkflow(types.value) && session.mayListStates(app, types.value, typedKey());
   /** @param {import("../api.js").Index} index */
   const parameterOf = ({ field }) => `${types.value}.${field}`;
 

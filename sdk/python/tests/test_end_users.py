@@ -1,5 +1,6 @@
 """Tokens for end users, against a scripted node and in the simulation."""
 
+import dataclasses
 import os
 from datetime import timedelta
 from unittest import mock
@@ -138,3 +139,86 @@ def test_a_service_token_of_a_test_cluster_has_only_its_permissions():
             assert till.ref("conformance/Counter", "a").call("add") == 1
             with pytest.raises(troupe.Error, match="forbidden"):
                 till.ref("conformance/Counter", "b").call("add")
+
+
+faulty = troupe.App("faulty", cancellation="strict")
+
+
+def fail() -> None:
+    raise ConnectionError("planted")
+
+
+def decline() -> None:
+    raise troupe.Reject("sold out") from ConnectionError("planted")
+
+
+@faulty.actor
+class Cart:
+    @troupe.api
+    def pay(self, c: troupe.Context) -> None:
+        fail()
+
+    @troupe.query
+    def peek(self, c: troupe.Context) -> None:
+        fail()
+
+
+@dataclasses.dataclass
+class Route:
+    way: str
+
+    def __post_init__(self):
+        if self.way == "invalid":
+            fail()
+
+
+@faulty.workflow
+async def errand(w: troupe.Workflow, route: Route) -> None:
+    if route.way == "stuck":
+        fail()
+    if route.way == "uncertain":
+        await w.options(retries=0).step("save", fail).undo(int)
+    if route.way == "rejected":
+        await w.step("buy", decline)
+    try:
+        await w.call(Cart, "a", Cart.pay)
+    except troupe.StepFailed:
+        await w.step("note", int)
+        raise
+
+
+def end_user_of(sim):
+    return sim.client.with_token(sim.client.issue_token(
+        "ann", *(troupe.Permission(each, "rw", prefix="") for each in (Cart, errand))).token)
+
+
+@pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")
+@pytest.mark.parametrize("call", [
+    lambda client: client.ref(Cart, "a").call(Cart.pay),
+    lambda client: client.ref(Cart, "a").call(Cart.peek),
+    lambda client: client.ref("faulty/errand", "a").call("start", route={"way": "invalid"})])
+def test_an_end_user_gets_a_call_s_error_without_its_exception(troupe_simulation, call):
+    sim = troupe_simulation(faulty)
+    errors = [pytest.raises(troupe.Error, call, each).value
+              for each in (sim.client, end_user_of(sim))]
+    assert ["planted" in each.message for each in errors] == [True, False]
+    assert len({(each.code, each.reason) for each in errors}) == 1
+
+
+@pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")
+@pytest.mark.parametrize("way, phase, start", [
+    ("stuck", "stuck", "the run is stuck;"), ("rejected", "failed", "sold out"),
+    ("uncertain", "failed", "step 1 (effect save) has an unknown outcome;"),
+    ("thrown", "failed", "the handler threw;")])
+def test_an_end_user_sees_a_run_without_its_exceptions(troupe_simulation, way, phase, start):
+    sim = troupe_simulation(faulty)
+    clients = sim.client, end_user_of(sim)
+    run, shown = (each.workflow(errand, "a") for each in clients)
+    run.start(Route(way))
+    sim.advance(timedelta(minutes=1))
+    events = shown.watch("0-0-0")
+    end = next(each.value for each in events if each.value.phase == phase)
+    assert shown.status().error.startswith(start) and end.error == shown.status().error
+    whole, seen = (repr([each.ref("faulty/errand", "a").call(name) for name in ("status", "steps")])
+                   for each in clients)
+    assert "planted" in whole and "planted" not in seen and ".py" not in seen

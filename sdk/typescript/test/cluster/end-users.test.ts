@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import { actor, App, workflow } from "troupe";
+import { actor, App, Reject, workflow } from "troupe";
 import { Simulation } from "troupe/testing";
 import * as z from "zod";
 
@@ -68,4 +68,50 @@ test("waiting for a run's result needs only its status", async (t) => {
   await assert.rejects(run.result({ timeoutMs: 500 }), { code: "read_timed_out" });
   await run.signal("end", {});
   assert.equal(await run.result(), "ended");
+});
+
+const Cart = actor("Cart", { api: { pay: {} } });
+const Errand = workflow("Errand", { input: z.object({ way: z.string() }) });
+
+function fail(): void {
+  throw new Error("planted");
+}
+
+test("an end user gets rejections, but no exception", async (t) => {
+  const app = new App("faulty", { cancellation: "strict" });
+  const sim = await Simulation.start(app.actor(Cart, { pay: fail })
+    .workflow(Errand, async (w, { way }) => {
+      if (way === "stuck") fail();
+      if (way === "uncertain") await w.options({ retries: 0 }).step("save", fail).undo(() => {});
+      if (way === "rejected") {
+        await w.step("buy", () => {
+          throw new Reject("sold out", { cause: new Error("planted") });
+        });
+      }
+      try {
+        await w.call(Cart, "a", "pay", {});
+      } finally {
+        await w.step("note", () => {});
+      }
+    }));
+  t.after(() => sim.close());
+  const { token } = await sim.client.issueToken("ann", [
+    { type: Cart, prefix: "", actions: ["rw"] }, { type: Errand, prefix: "", actions: ["rw"] }]);
+  const ann = sim.client.withToken(token);
+  await assert.rejects(sim.client.ref(Cart, "a").call("pay"), /planted/);
+  await assert.rejects(ann.ref(Cart, "a").call("pay"), (error: Error) =>
+    error.message.includes("the handler failed") && !error.message.includes("planted"));
+
+  for (const [way, start] of [
+    ["stuck", "the run is stuck;"], ["rejected", "sold out"], ["thrown", "the handler threw;"],
+    ["uncertain", "step 1 (effect save) has an unknown outcome;"],
+  ] as const) {
+    const [run, shown] = [sim.client.workflow(Errand, way), ann.workflow(Errand, way)];
+    await run.start({ way });
+    await sim.advance(60_000);
+    const { error } = await shown.status();
+    assert.ok(error.startsWith(start), error);
+    assert.doesNotMatch(error, /planted|end-users/);
+    assert.equal((await run.status()).error.includes("planted"), way !== "rejected");
+  }
 });

@@ -173,7 +173,7 @@ class Turn:
             self._app._workflows[self._type.name]._validate(item["name"], item["params"])
         except Exception as error:
             is_plain = isinstance(error, (ValueError, OverflowError, Reject))
-            problem = str(error) if is_plain else describe(error)
+            problem = str(error) if is_plain else f"the validator threw: {describe(error)}"
             raise CodedReject("invalid_argument", problem) from None
         self._end(b"{}")
 
