@@ -59,4 +59,17 @@ inline std::optional<host_port> split_address(std::string_view text) {
   return host_port{std::string(plain), std::string(text.substr(colon + 1))};
 }
 
+inline bool is_loopback_host(std::string_view host) {
+  if (host == "localhost" || host == "::1") return true;
+  // RFC 5735: all of 127.0.0.0/8. A name that merely begins so may resolve to anything.
+  return host.starts_with("127.") &&
+         host.find_first_not_of("0123456789.") == std::string_view::npos;
+}
+
+/// Whether only this machine can reach host:port.
+inline bool is_loopback(std::string_view address) {
+  const auto at = split_address(address);
+  return at && is_loopback_host(at->host);
+}
+
 }  // namespace troupe::codec

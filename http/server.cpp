@@ -112,7 +112,7 @@ class server::core {
     if (const auto& base = shared_->options.context_path) {
       std::vector<std::string> paths;
       for (auto& route : shared_->routes.patterns()) paths.push_back(std::move(route.second));
-      shared_->context = context_path(*base, std::move(paths));
+      shared_->context = context_path(*base, std::move(paths), door->is_enabled());
     }
   }
 

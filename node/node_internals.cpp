@@ -16,6 +16,7 @@
 #include "actors/logging.hpp"
 #include "actors/own_thread.hpp"
 #include "actors/thread_load.hpp"
+#include "actors/tls/exposure.hpp"
 #include "cluster/directory/app_table.hpp"
 #include "cluster/directory/cluster_directory.hpp"
 #include "cluster/directory/directory_placement.hpp"
@@ -72,6 +73,22 @@ std::uint32_t ticks_in(std::chrono::milliseconds time, std::chrono::milliseconds
   return static_cast<std::uint32_t>(std::min<std::int64_t>(time / tick, most));
 }
 
+/// A server has applied the same rule to all its ports, with the names of its flags.
+std::optional<start_failure> check_listen_address(const node_options& options) {
+  using actors::missing_protection;
+  const auto missing = actors::missing_protection_at(
+      options.listen, options.tls ? options.tls->settings() : actors::tls_settings{},
+      options.check_client != nullptr);
+  if (options.insecure_listen || missing == missing_protection::none) return std::nullopt;
+  const char* const needed = missing == missing_protection::authentication
+                                 ? "node_options::check_client"
+                                 : "node_options::tls in the mode all";
+  return start_failure{"listen", "'" + options.listen + "' is beyond loopback, which requires " +
+                                     needed +
+                                     "; set that, or node_options::insecure_listen if the network "
+                                     "itself is trusted"};
+}
+
 }  // namespace
 
 node::internals::internals(node_options o, node_simulator* simulator)
@@ -89,6 +106,7 @@ node::internals::internals(node_options o, node_simulator* simulator)
   };
   // The registry begins after the listener and ends before it.
   node_left = [this] {
+    protection_->review();
     if (simulator_ != nullptr) return simulator_->review_members();
     listener->review_members();
   };
@@ -108,6 +126,7 @@ std::optional<start_failure> node::internals::start() {
   if (auto failed = check()) return failed;
   if (auto failed = open_stores()) return failed;
   if (auto failed = open_roster()) return failed;
+  if (auto failed = open_protection()) return failed;
 
   facts = make_facts();
   backend = std::make_shared<groups::local_backend>(facts, groups);
@@ -236,6 +255,7 @@ std::optional<start_failure> node::internals::check() {
   if (options.tls && options.tls->settings().certificate.empty()) {
     return start_failure{"tls-certificate", "is not set, and a node with TLS needs one"};
   }
+  if (auto failed = check_listen_address(options)) return failed;
   if (options.quiesce_after.count() < 0) {
     return start_failure{"quiesce-after-ms", "must not be negative; 0 means never"};
   }

@@ -16,7 +16,7 @@ namespace {
 http::host_rule host_rule_from(const trouped_options& options) {
   const bool requires_tls =
       !options.tls.certificate.empty() && options.tls.mode == actors::tls_mode::all;
-  if (options.auth || requires_tls || !is_loopback(options.http)) return {};
+  if (options.auth || requires_tls || !codec::is_loopback(options.http)) return {};
   const auto port = codec::split_address(options.http).value().port;
   http::host_rule rule{static_cast<std::uint16_t>(std::stoul(port)), options.http_hosts};
   rule.names.push_back(codec::split_address(options.http_advertise).value().host);
@@ -50,7 +50,7 @@ raft::expected<trouped_access, std::string> access_from(const trouped_options& o
 }
 
 void warn_about_access(const trouped_options& options) {
-  if (options.auth || is_loopback(options.http)) return;
+  if (options.auth || codec::is_loopback(options.http)) return;
   actors::log_warning(
       "authentication is off and HTTP listens beyond loopback: any client that reaches {} can read "
       "and change all data; set --auth, or restrict access to the port",

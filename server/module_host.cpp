@@ -92,14 +92,15 @@ http::extension extension_of(module_context::internals&& registered) {
 
 }  // namespace
 
-error module_host::declare(std::vector<setting>& to) {
+error module_host::declare(program& to) {
   for (const auto& module : modules_) {
     const auto kept = std::make_shared<kept_argument<module_settings>>(
-        module_settings::internals{texts_.emplace_back(module->name()).c_str(), to, texts_});
+        module_settings::internals{texts_.emplace_back(module->name()).c_str(), to.settings, texts_,
+                                   to.auth_request, to.tls_request});
     kept_.push_back(kept);
-    auto result = call_hook(*module, [&, first = to.size()] {
+    auto result = call_hook(*module, [&, first = to.settings.size()] {
       module->declare(kept->argument);
-      return check_last_names(to, first);
+      return check_last_names(to.settings, first);
     });
     kept->inside.is_declared = true;
     if (result.code != error_code::ok) return result;

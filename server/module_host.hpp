@@ -41,7 +41,7 @@ class module_host {
       : modules_(std::move(modules)) {}
 
   /// Appends the modules' settings to `to`. They are valid while this object exists.
-  error declare(std::vector<setting>& to);
+  error declare(program& to);
   error setup(server_assembly& server);
   error start();
   void drain();
@@ -65,6 +65,8 @@ class module_settings::internals {
   const char* section;
   std::vector<apps::setting>& settings;
   std::deque<std::string>& texts;
+  std::string& auth_request;  ///< see apps::program
+  std::string& tls_request;
   bool is_declared = false;
 };
 

@@ -4,6 +4,7 @@
 #include <map>
 #include <optional>
 
+#include "actors/tls/exposure.hpp"
 #include "codec/address.hpp"
 #include "codec/same_address.hpp"
 #include "server/options_sources.hpp"
@@ -63,12 +64,21 @@ std::string reached_at(const std::string& http, const member_address& own) {
                              codec::split_address(http)->port);
 }
 
-/// What is missing before strangers may reach a port; empty: nothing.
-std::string missing_protection(const trouped_options& options, std::string_view door) {
-  if (options.tls.certificate.empty()) return "TLS";
-  if (options.tls.mode != actors::tls_mode::all) return "--tls-mode all";
-  if (!options.auth) return "--auth";
-  return door == "listen" && !options.auth_clients ? "--auth-clients" : "";
+/// The setting that a port needs before it may listen at `address`; empty: none.
+std::string setting_needed(const trouped_options& options, std::string_view door,
+                           const std::string& address) {
+  const bool authenticates = door == "listen" ? options.auth_clients : options.auth;
+  switch (actors::missing_protection_at(address, options.tls, authenticates)) {
+    case actors::missing_protection::none:
+      break;
+    case actors::missing_protection::tls:
+      return "TLS";
+    case actors::missing_protection::tls_for_clients:
+      return "--tls-mode all";
+    case actors::missing_protection::authentication:
+      return options.auth ? "--auth-clients" : "--auth";
+  }
+  return {};
 }
 
 std::optional<early_exit> check_public_tls(const actors::tls_settings& tls, const givens& found) {
@@ -80,9 +90,15 @@ std::optional<early_exit> check_public_tls(const actors::tls_settings& tls, cons
                      first->second.where + " needs it");
 }
 
-std::optional<early_exit> check_tls(const actors::tls_settings& tls, const givens& found) {
-  const auto first = found.lower_bound("tls-");
-  if (first == found.end() || !first->first.starts_with("tls-")) return std::nullopt;
+std::optional<early_exit> check_tls(const actors::tls_settings& tls, const given_settings& all) {
+  const auto first = all.found.lower_bound("tls-");
+  if (first == all.found.end() || !first->first.starts_with("tls-")) {
+    if (all.tls_request.empty()) return std::nullopt;
+    return bad_setting(
+        "--tls-certificate is not set, but TLS is requested; set it, or --tls-mode off to run "
+        "without TLS: " +
+        all.tls_request);
+  }
   const std::pair<std::string, const std::string&> files[] = {
       {"--tls-certificate", tls.certificate},
       {"--tls-key", tls.key},
@@ -105,13 +121,13 @@ std::optional<early_exit> check_exposure(const program& p, const trouped_options
     doors.emplace_back(s.name, parse_address(at->second.text).value());
   }
   for (const auto& [name, address] : doors) {
-    if (address.empty() || is_loopback(address)) continue;
+    if (address.empty() || codec::is_loopback(address)) continue;
     if (options.development) {
       return refuse(named(found, name, address),
                     "with --development, which may delete data, a node listens on loopback only");
     }
     if (options.insecure_listen) continue;
-    const auto missing = missing_protection(options, name);
+    const auto missing = setting_needed(options, name, address);
     if (missing.empty()) continue;
     return refuse(named(found, name, address),
                   "without " + missing +
@@ -121,10 +137,27 @@ std::optional<early_exit> check_exposure(const program& p, const trouped_options
   return std::nullopt;
 }
 
-std::optional<early_exit> check_auth(const program& p, const trouped_options& options) {
+/// A node without --auth would ignore the secrets and such variables, and serve everyone.
+std::optional<early_exit> check_no_auth_requested(const given_settings& all) {
+  auto request = all.auth_request;
+  for (const auto* name :
+       {"auth-token-key", "auth-identity-key", "auth-identity-value", "auth-identity-previous"}) {
+    const auto at = all.found.find(name);
+    if (request.empty() && at != all.found.end()) request = at->second.where + " is set";
+  }
+  if (request.empty()) return std::nullopt;
+  return bad_setting(
+      "--auth is not set, but authentication is requested; set --auth (TROUPE_AUTH=true), or "
+      "--auth=false to run without it: " +
+      request);
+}
+
+std::optional<early_exit> check_auth(const program& p, const trouped_options& options,
+                                     const given_settings& all) {
   if (!options.auth && options.auth_clients) {
     return bad_setting("--auth-clients requires --auth");
   }
+  if (!all.found.contains("auth")) return check_no_auth_requested(all);
   if (!options.auth) return std::nullopt;
   const std::map<std::string, const std::string&> needed{
       {"auth-token-key", options.auth_token_key},
@@ -154,9 +187,32 @@ void warn_of_shared_addresses(trouped_options& options) {
   }
 }
 
+/// Checks the TLS settings, and adds the hosts that the certificates must name.
+std::optional<early_exit> complete_tls(trouped_options& options, const member_address& own,
+                                       const given_settings& all) {
+  if (options.is_tls_turned_off) {
+    options.tls = {};
+    options.public_tls = {};
+    return std::nullopt;
+  }
+  if (auto failed = check_tls(options.tls, all)) return failed;
+  options.tls.host = codec::split_address(own.address)->host;
+  if (auto failed = check_public_tls(options.public_tls, all.found)) return failed;
+  options.public_tls.mode = options.tls.mode;
+  const auto http_host = codec::split_address(options.http_advertise)->host;
+  if (!options.public_tls.certificate.empty()) {
+    options.public_tls.http_host = http_host;
+  } else if (all.found.contains("http-advertise") || !codec::is_loopback(options.http_advertise)) {
+    // HTTP that was left on loopback is of no use to other machines, whatever the certificate says.
+    options.tls.http_host = http_host;
+  }
+  return std::nullopt;
+}
+
 /// What no setting can tell alone.
 std::optional<early_exit> check_together(const program& p, trouped_options& options,
-                                         const givens& found) {
+                                         const given_settings& all) {
+  const auto& found = all.found;
   const auto* own = find_member(options);
   if (own == nullptr) {
     return refuse(
@@ -175,18 +231,10 @@ std::optional<early_exit> check_together(const program& p, trouped_options& opti
                   "must be less than half of --election-timeout-ms, which is " +
                       std::to_string(options.election_timeout_ms));
   }
-  if (auto failed = check_auth(p, options)) return failed;
-  if (auto failed = check_tls(options.tls, found)) return failed;
-  options.tls.host = codec::split_address(own->address)->host;
-  if (auto failed = check_public_tls(options.public_tls, found)) return failed;
-  options.public_tls.mode = options.tls.mode;
-  const auto http_host = codec::split_address(options.http_advertise)->host;
-  if (!options.public_tls.certificate.empty()) {
-    options.public_tls.http_host = http_host;
-  } else if (found.contains("http-advertise") || !is_loopback(options.http_advertise)) {
-    // HTTP that was left on loopback is of no use to other machines, whatever the certificate says.
-    options.tls.http_host = http_host;
-  }
+  options.is_auth_turned_off = !options.auth && found.contains("auth");
+  if (!found.contains("auth-clients")) options.auth_clients = options.auth;
+  if (auto failed = check_auth(p, options, all)) return failed;
+  if (auto failed = complete_tls(options, *own, all)) return failed;
   return check_exposure(p, options, found);
 }
 
@@ -203,7 +251,7 @@ raft::expected<trouped_options, early_exit> parse(int argc, const char* const* a
   trouped_options options;
   options.warnings = all->warnings;
   auto failed = assign_all(p, options, *all);
-  if (!failed) failed = check_together(p, options, all->found);
+  if (!failed) failed = check_together(p, options, *all);
   if (failed) return exit_with(*failed);
   return options;
 }

@@ -51,7 +51,7 @@ struct trouped_options {
   bool insecure_listen = false;
   bool development = false;
   bool auth = false;
-  bool auth_clients = false;   ///< native ones, too
+  bool auth_clients = false;   ///< native ones, too; unless it is given, the same as auth
   std::string auth_token_key;  ///< Base64, not looked into here
   std::uint32_t auth_token_seconds = 0;
   std::string auth_identity_key;    ///< a header's name; not empty with auth
@@ -65,6 +65,9 @@ struct trouped_options {
   std::uint32_t node_log_mib_max = 0;
   std::vector<std::string> http_hosts;  ///< further names that a Host header may have
   std::vector<std::string> http_origins;  ///< of front ends, spelled as browsers send them
+  bool is_auth_turned_off = false;        ///< --auth=false was given, as opposed to no --auth
+  bool is_tls_turned_off = false;         ///< --tls-mode off; tls and public_tls are then empty
+  std::string auth_identity_previous;     ///< empty: none
 };
 
 /// Why there is nothing to run: asked for help (code 0, for stdout), or a bad setting (one line for

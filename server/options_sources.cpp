@@ -171,12 +171,25 @@ std::string variable_text(std::string_view bytes, bool is_secret) {
   return is_quoted && !is_secret ? text.substr(1, text.size() - 2) : text;
 }
 
+/// Warns of a variable that has no effect. `meant` is the name that it probably stands for.
+void ignore_variable(given_settings& all, const std::string& meant, const std::string& warning) {
+  const auto has_word = [words = '-' + meant](const char* start) {
+    return words.find(std::string("-") + start) != std::string::npos;
+  };
+  if (has_word("tls") || has_word("ssl")) {
+    all.tls_request = warning;
+  } else if (has_word("auth")) {
+    all.auth_request = warning;
+  }
+  all.warnings.push_back(warning);
+}
+
 void add_environment(const program& p, given_settings& all, const std::string& name) {
   const auto variable = variable_of(name);
   const char* text = std::getenv(variable.c_str());
   if (text == nullptr) return;
-  // Container files define optional variables as empty, so this cannot be an error.
-  if (*text == '\0') return all.warnings.push_back(variable + " is empty and has no effect");
+  // Container files define optional variables as empty, so this alone is not an error.
+  if (*text == '\0') return ignore_variable(all, name, variable + " is empty and has no effect");
   const auto* const known = find_setting(p, name);
   const bool is_secret = known != nullptr && known->more.is_secret;
   all.found.try_emplace(name, given{variable_text(text, is_secret), variable});
@@ -189,13 +202,12 @@ bool is_of_kubernetes(std::string_view name, std::string_view text) {
          text.find("://") != std::string_view::npos;
 }
 
-std::vector<std::string> strange_variables(const program& p) {
+void note_strange_variables(const program& p, given_settings& all) {
   constexpr std::string_view prefix = "TROUPE_";
   // Used by troupectl and by the project's tests.
   constexpr std::array others{"TROUPE_CONFIG",     "TROUPE_ENDPOINTS", "TROUPE_TOKEN",
                               "TROUPE_TOKEN_FILE", "TROUPE_PASSWORD",  "TROUPE_PASSWORD_FILE",
                               "TROUPE_BUILD"};
-  std::vector<std::string> strange;
   for (char** at = environ; at != nullptr && *at != nullptr; ++at) {
     const std::string_view entry = *at;
     const auto name = entry.substr(0, entry.find('='));
@@ -211,9 +223,13 @@ std::vector<std::string> strange_variables(const program& p) {
     if (meant.empty() && is_of_kubernetes(name, entry.substr(name.size()))) continue;
     auto text = std::string(name) + " is not a setting and has no effect";
     if (!meant.empty()) text += "; did you mean " + variable_of(meant) + "?";
-    strange.push_back(std::move(text));
+    const auto value = entry.substr(std::min(name.size() + 1, entry.size()));
+    if (const auto is_on = parse_switch(variable_text(value, false)); is_on && !*is_on) {
+      all.warnings.push_back(std::move(text));
+    } else {
+      ignore_variable(all, meant.empty() ? usual : meant, text);
+    }
   }
-  return strange;
 }
 
 // ---- file --------------------------------------------------------------------------------------
@@ -296,9 +312,11 @@ raft::expected<given_settings, early_exit> read_given_settings(const program& p,
                                                                const char* const* argv) {
   auto all = read_flags(p, argc, argv);
   if (!all) return all;
+  all->auth_request = p.auth_request;
+  all->tls_request = p.tls_request;
   for (const auto& s : p.settings) add_environment(p, *all, s.name);
   add_environment(p, *all, "config");
-  std::ranges::move(strange_variables(p), std::back_inserter(all->warnings));
+  note_strange_variables(p, *all);
   const auto config = all->found.find("config");
   if (config == all->found.end()) return all;
   auto from_file = read_file(p, config->second);

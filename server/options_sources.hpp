@@ -21,6 +21,9 @@ struct given_settings {
   std::map<std::string, given, std::less<>> found;
   /// About input that is accepted but probably a mistake, such as a misspelled variable.
   std::vector<std::string> warnings;
+  /// Describes a variable that asks for authentication but has no effect, such as an empty one.
+  std::string auth_request;
+  std::string tls_request;  ///< likewise for TLS
 };
 
 /// The reason as one line, whatever the operator typed.

@@ -61,6 +61,14 @@ outcome tls_path(const setting&, o& options, const std::string& text) {
   return store(parse_words(text), (options.*Settings).*Field);
 }
 
+outcome tls_mode_or_off(const setting&, o& options, const std::string& text) {
+  constexpr std::size_t off = 4;
+  const auto mode = parse_choice(text, {"accept", "dial", "nodes", "all", "off"});
+  options.is_tls_turned_off = mode && *mode == off;
+  if (options.is_tls_turned_off) return {};
+  return store(mode, options.tls.mode);
+}
+
 const setting settings[] = {
     {node,
      "node-id",
@@ -242,11 +250,15 @@ const setting settings[] = {
      {.least = 1, .most = 65'536, .counted_in = unit::mib_per_second}},
 
     {access, "auth", "", "false",
-     "require a user or a token for HTTP; without it, every request is allowed", toggle<&o::auth>},
-    {access, "auth-clients", "", "false",
+     "require an account on all ports; without it, every request is allowed", toggle<&o::auth>},
+    {access,
+     "auth-clients",
+     "",
+     "",
      "require an account for native clients at --listen: an administrator, or a user with @actor: "
-     "permissions",
-     toggle<&o::auth_clients>},
+     "or @group: permissions",
+     toggle<&o::auth_clients>,
+     {.otherwise = "the value of --auth"}},
     {access,
      "auth-token-key",
      "BASE64",
@@ -274,9 +286,18 @@ const setting settings[] = {
      "auth-identity-value",
      "TEXT",
      "",
-     "value of that header: a secret, the same on every node",
+     "value of that header, which nodes also prove to each other at --listen: a secret, the same "
+     "on every node",
      words<&o::auth_identity_value>,
      {.otherwise = "none; --auth needs it", .is_secret = true}},
+    {access,
+     "auth-identity-previous",
+     "TEXT",
+     "",
+     "second value that nodes accept from each other at --listen, while --auth-identity-value is "
+     "being replaced",
+     words<&o::auth_identity_previous>,
+     {.otherwise = "none", .is_secret = true}},
 
     {encryption,
      "tls-certificate",
@@ -323,10 +344,9 @@ const setting settings[] = {
      {.otherwise = "the system's CAs"}},
     {encryption, "tls-mode", "MODE", "all",
      "accept: ports accept TLS and plain connections; dial: also connect to other nodes with TLS; "
-     "nodes: require TLS from nodes; all: require it from clients too",
-     [](auto&, auto& options, auto& text) {
-       return store(parse_choice(text, {"accept", "dial", "nodes", "all"}), options.tls.mode);
-     }},
+     "nodes: require TLS from nodes; all: require it from clients too; off: no TLS, even if "
+     "the node has had it",
+     tls_mode_or_off},
 
     {process,
      "threads",

@@ -47,6 +47,9 @@ struct program {
   std::string version{};      ///< empty: only Troupe's is shown
   std::string description{};  ///< empty: a general one
   std::vector<setting> settings = server_settings();
+  /// From a module: describes a variable that asks for authentication but has no effect.
+  std::string auth_request{};
+  std::string tls_request{};  ///< likewise for TLS
 };
 
 /// Moves a parsed value into its field, or returns the reason why there is none.

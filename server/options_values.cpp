@@ -323,13 +323,4 @@ bool is_wildcard(std::string_view address) {
   return at && (at->host == "0.0.0.0" || at->host == "::");
 }
 
-bool is_loopback(std::string_view address) {
-  const auto at = codec::split_address(address);
-  if (!at) return false;
-  const auto& host = at->host;
-  if (host == "localhost" || host == "::1") return true;
-  // RFC 5735: all of 127.0.0.0/8. A name that merely begins so may resolve to anything.
-  return host.starts_with("127.") && host.find_first_not_of("0123456789.") == std::string::npos;
-}
-
 }  // namespace troupe::apps

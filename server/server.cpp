@@ -13,11 +13,14 @@
 #include "actors/recent_events.hpp"
 #include "actors/system_clock.hpp"
 #include "backup/placed_restore.hpp"
+#include "cluster/planning/group_changer.hpp"
 #include "cluster/planning/node_reports.hpp"
 #include "codec/address.hpp"
 #include "codec/release.hpp"
 #include "groups/requests/shard_names.hpp"
 #include "http/access/client_check.hpp"
+#include "http/access/client_replies.hpp"
+#include "http/access/group_permissions.hpp"
 #include "http/actors/actors_extension.hpp"
 #include "http/cluster/member_reports.hpp"
 #include "http/health/activity_extension.hpp"
@@ -98,6 +101,11 @@ node_options node_options_from(const apps::trouped_options& o) {
   n.snapshot_bytes_per_second = std::uint64_t{o.snapshot_mib_per_second} << 20U;
   n.threads = o.threads;
   n.clients_max = o.client_connections_max;
+  n.insecure_listen = o.insecure_listen;
+  n.identity_secret = o.auth_identity_value;
+  n.previous_identity_secret = o.auth_identity_previous;
+  // --auth-clients follows --auth, so it is never off by omission alone.
+  n.turned_off = {.auth = o.is_auth_turned_off, .auth_clients = true, .tls = o.is_tls_turned_off};
   return n;
 }
 
@@ -172,6 +180,9 @@ http::placement_source placement_source_of(const std::shared_ptr<node>& running)
   };
   from.check_removal = [running](auto id, const auto& ignored) {
     return groups::check_no_unregistered(*running, id, ignored);
+  };
+  from.before_kind_removal = [running](const auto& kind, auto done) {
+    running->inside().changer->prepare_removal(kind, std::move(done));
   };
   return from;
 }
@@ -248,8 +259,12 @@ void serve_until_signal(const apps::server_assembly& server, http::server& web,
                         groups::health_surveyor& surveyor) {
   const auto& options = server.options;
   const auto& cluster = server.http.cluster;
+  auto reporting = reports_from(options, cluster);
+  reporting.is_connected = [nodes = server.running->inside().facts->nodes](raft::node_id id) {
+    return nodes->is_connected(id);
+  };
   const auto reports = http::member_reports::open(server.running->io(), server.running,
-                                                  cluster.servers, reports_from(options, cluster));
+                                                  cluster.servers, std::move(reporting));
   std::string ports = "HTTP at " + options.http;
   for (const auto& port : server.ports) ports += ", " + port();
   actors::log_info("node {} of cluster {}: peers and clients at {}, {}, data in {}",
@@ -306,6 +321,42 @@ std::optional<failed_start> start(apps::server_assembly& server, std::optional<h
   return std::nullopt;
 }
 
+/// See http/access/group_permissions.hpp. Permissions end also while authentication is off.
+void end_permissions_with_groups(node& running, const apps::trouped_access& access) {
+  const auto permissions = std::make_shared<http::group_permissions>(
+      access.services, running.group(std::string(processors::configuration::group_name)),
+      running.inside().cluster, running.io());
+  running.inside().changer->precede_removals_with(
+      [permissions](const auto& name, auto done) { permissions->end(name, std::move(done)); });
+  if (!access.services.who->settings().enabled) return;
+  permissions->follow_directory();
+  access.accounts->check_groups_with([weak = std::weak_ptr(permissions)](const auto& group) {
+    const auto held = weak.lock();
+    return held && held->is_current(group);
+  });
+}
+
+/// Applies the accounts' permissions to the requests of native clients, and to their replies.
+void restrict_native_clients(node& on, const apps::trouped_access& access) {
+  const auto who = access.services.who;
+  const auto schema_of = [&on](const auto& name) {
+    const auto app = durable::find_app(on, name);
+    return app ? app->active_schema(0) : nullptr;
+  };
+  on.inside().inbound->check_client_requests(
+      [who, schema_of, &on](const auto& user, const auto& request) {
+        const auto is_kind = [&on](const auto& name) { return groups::is_kind_on(on, name); };
+        auto why = http::check_client_request(who->accounts(), user, request, schema_of, is_kind);
+        if (why.code != error_code::unknown_group) return why;
+        return groups::explain_missing_app_locally(
+            on, request.group.substr(0, request.group.find(':')));
+      });
+  on.inside().inbound->filter_client_replies([who, schema_of](const auto& user, const auto& request,
+                                                              completion done) {
+    return http::filter_client_reply(who->accounts(), user, request, schema_of, std::move(done));
+  });
+}
+
 int serve(const apps::trouped_options& options, const apps::trouped_access& access,
           const apps::signals& signals, const additions& own) {
   actors::note_event(actors::event_kind::start, codec::release_version());
@@ -325,22 +376,10 @@ int serve(const apps::trouped_options& options, const apps::trouped_access& acce
                   {apps::exit_environment, "--" + why.setting + ": " + why.message});
   }
   const std::shared_ptr<node> running = std::move(*opened);
+  end_permissions_with_groups(*running, access);
   const auto surveyor = groups::health_surveyor::open(*running);
-  if (options.auth_clients) {
-    // No client is admitted until the accounts are loaded, which happens in start().
-    running->inside().inbound->check_client_requests(
-        [who = access.services.who, &on = *running](const auto& user, const auto& request) {
-          const auto schema_of = [&on](const auto& name) {
-            const auto app = durable::find_app(on, name);
-            return app ? app->active_schema(0) : nullptr;
-          };
-          const auto is_kind = [&on](const auto& name) { return groups::is_kind_on(on, name); };
-          auto why = http::check_client_request(who->accounts(), user, request, schema_of, is_kind);
-          if (why.code != error_code::unknown_group) return why;
-          return groups::explain_missing_app_locally(
-              on, request.group.substr(0, request.group.find(':')));
-        });
-  }
+  // No client is admitted until the accounts are loaded, which happens in start().
+  if (options.auth_clients) restrict_native_clients(*running, access);
   apps::server_assembly server{options, running, http_options_from(options),
                                http_parts_of(running, options, access, tls->public_context)};
   server.http.forms = own.forms;
@@ -413,7 +452,7 @@ int server::run(int argc, const char* const* argv) const {
     program.name = argc > 0 ? std::filesystem::path(argv[0]).filename().string() : "server";
   }
   apps::module_host modules(modules_);
-  if (const auto failed = modules.declare(program.settings); failed.code != error_code::ok) {
+  if (const auto failed = modules.declare(program); failed.code != error_code::ok) {
     return report(program.name, {apps::exit_environment, failed.message});
   }
   const auto options = apps::parse(argc, argv, program);

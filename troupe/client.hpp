@@ -21,7 +21,7 @@ struct client_options {
   std::vector<std::string> endpoints;  ///< peer addresses as host:port; one live node is enough
   std::string cluster;                 ///< the expected cluster name; empty: any
   std::size_t threads = 1;             ///< for I/O and completions; 0: half of the cores
-  std::string user;                    ///< required if nodes run with --auth-clients
+  std::string user;                    ///< required if nodes run with --auth
   std::string password;                ///< the user's password; without a user, an access token
   /// Null: no TLS. Otherwise the value of tls_context::load({.authority = "ca.pem"}), where
   /// an empty authority trusts the system's CAs.

@@ -112,6 +112,22 @@ struct node_options {
   /// Groups, apps and kinds that no node runs any more, and whose data may be lost. Nothing copies
   /// such data, so any other makes node::remove_node() and replace_node() fail with refused.
   std::set<std::string> abandoned{};
+  /// Beyond loopback, node::open() requires `tls` in the mode `all` and `check_client`, because any
+  /// client could otherwise read and change all data. Set this if the network itself is trusted.
+  bool insecure_listen = false;
+  /// Nodes prove to each other that they have this secret, and reject a peer that cannot. Use the
+  /// same long, random value on every node; empty: peers are authenticated only by `tls`.
+  std::string identity_secret{};
+  /// A second secret that this node proves and accepts, while `identity_secret` is being replaced.
+  std::string previous_identity_secret{};
+  /// The data directory records which protections the node has had, and open() fails if one of
+  /// them is missing. To give one up, set its field for at least one start.
+  struct protections {
+    bool auth = false;  ///< `identity_secret`; if it is still set, it is proved but not required
+    bool auth_clients = false;  ///< `check_client`
+    bool tls = false;           ///< `tls`
+  };
+  protections turned_off{};
 };
 
 /// For node::enable_placement(). See docs/concepts/scale-out.md.

@@ -102,6 +102,13 @@ std::optional<response> check_action(std::string_view resource, std::string_view
   return std::nullopt;
 }
 
+/// A proxy on this machine connects over loopback too, but usually names its client. A sidecar that
+/// forwards TCP cannot, and Istio's uses another loopback address.
+bool is_from_this_machine(const request& r) {
+  return (r.remote == "127.0.0.1" || r.remote == "::1") && !r.header("X-Forwarded-For") &&
+         !r.header("X-Real-IP") && !r.header("Forwarded");
+}
+
 std::string random_password() {
   constexpr std::string_view letters =
       "ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz23456789-_";
@@ -145,7 +152,7 @@ class account_api : public std::enable_shared_from_this<account_api> {
   void propose(const exchange_ptr& call, const auth::command& c, response done) const;
   void propose_user(const exchange_ptr& call, std::string_view verb, const std::string& user,
                     const std::string& password, response done) const;
-  [[nodiscard]] response logged_in(const std::string& user, bool is_split) const;
+  [[nodiscard]] response logged_in(const credential& checked, bool is_split) const;
 
   view_ptr view_;
   std::shared_ptr<authenticator> who_;
@@ -210,10 +217,11 @@ void account_api::add_to(router& routes) {
 
 // ---- logging in --------------------------------------------------------------------------------
 
-response account_api::logged_in(const std::string& user, bool is_split) const {
+response account_api::logged_in(const credential& checked, bool is_split) const {
+  const auto& user = checked.user;
   const auto& settings = who_->settings();
   const auto token =
-      settings.enabled ? who_->token_for(user) : std::optional(std::string(token_when_disabled));
+      settings.enabled ? who_->token_for(checked) : std::optional(std::string(token_when_disabled));
   if (!token) return plain_text(403, "user not found!");
   const auto parts =
       is_split ? split_for_browser(*token, settings.token_lifetime) : split_token{*token, {}};
@@ -231,7 +239,7 @@ response account_api::logged_in(const std::string& user, bool is_split) const {
 
 void account_api::log_in(const exchange_ptr& call, const naming_parameters& p) {
   const std::string user(*p.as_sent("username"));
-  if (!who_->settings().enabled) return call->respond(logged_in(user, false));
+  if (!who_->settings().enabled) return call->respond(logged_in({user}, false));
   who_->by_password(
       user, std::string(*p.as_sent("password")),
       [self = shared_from_this(), call, is_split = p.find("token") == "split"](const auto& who) {
@@ -344,6 +352,14 @@ void account_api::add_administrator(const exchange_ptr& call, const naming_param
   // As above. A node that does not know yet asks the log in vain.
   if (accounts_->has_administrator()) {
     return call->respond(rest_result(409, auth::administrator_exists_text, nullptr));
+  }
+  const auto& r = call->request();
+  if (who_->settings().enabled && !is_from_this_machine(r) && !who_->is_server(r)) {
+    return call->respond(
+        plain_text(403,
+                   "the first administrator can be created only over loopback, or with the "
+                   "--auth-identity-key header: set TROUPE_AUTH_IDENTITY_KEY and "
+                   "TROUPE_AUTH_IDENTITY_VALUE, and run troupectl user first-admin"));
   }
   auto password = std::string(p.as_sent("password").value_or(""));
   if (password.empty()) password = random_password();
@@ -481,6 +497,7 @@ void account_api::list_permissions(const exchange_ptr& call, const naming_parame
 
 void add_account_routes(router& routes, const view_ptr& view, const access_services& access) {
   std::make_shared<account_api>(view, access)->add_to(routes);
+  add_import_mark_routes(routes, view);
 }
 
 }  // namespace troupe::http

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "http/wire/error_answer.hpp"
+
 namespace troupe::http {
 
 namespace {
@@ -31,8 +33,8 @@ std::optional<std::string_view> rest_below(std::string_view base, std::string_vi
 
 }  // namespace
 
-context_path::context_path(std::string base, std::vector<std::string> routes)
-    : base_(std::move(base)), routes_(std::move(routes)) {
+context_path::context_path(std::string base, std::vector<std::string> routes, bool has_auth)
+    : base_(std::move(base)), routes_(std::move(routes)), has_auth_(has_auth) {
   for (const auto& route : routes_) {
     const auto root = first_segment(route);
     if (!root.empty() && !rest_below(nacos_base, route) && !is_own(route)) {
@@ -62,6 +64,19 @@ std::optional<std::string> context_path::resolve(std::string_view path) const {
   if (is_own(*rest)) return std::string(rest->substr(rest->find_first_not_of('/') - 1));
   if (path.substr(0, path.size() - rest->size()) == nacos_base) return std::nullopt;
   return std::string(nacos_base).append(*rest);
+}
+
+std::optional<response> context_path::withhold(const request& r) const {
+  if (has_auth_ || r.base.empty() || !is_own(r.path)) return std::nullopt;
+  const auto root = first_segment(r.path);
+  if (root == "health" || root == "metrics") return std::nullopt;
+  // A browser that reaches the node directly still finds the console.
+  if (root == "console") return response{302, {}, {}, {{"Location", "/console/"}}};
+  // Not 404, which a client would take for an absent key or app.
+  return answer_of(403, "forbidden",
+                   "/" + std::string(root) +
+                       " is served below the context path only with --auth; enable it, or send "
+                       "the request to a node without that prefix");
 }
 
 std::optional<std::string> context_path::hidden_route() const {

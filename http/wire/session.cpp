@@ -446,7 +446,10 @@ class session::call final : public exchange,
     try {
       work();
     } catch (const std::exception& e) {
-      respond(internal_failure(e.what()));
+      if (!end_user() && !is_from_outsider()) return respond(internal_failure(e.what()));
+      // Its text may quote anything.
+      actors::log_warning("{} failed: {}", name(), e.what());
+      respond(internal_failure("an unexpected exception; see the node's log"));
     }
   }
 
@@ -525,6 +528,7 @@ void session::dispatch() {
   c->guard([this, &c] {
     auto early = allowed_origin_.empty() ? reject_administration_body(c->request())
                                          : preflight_response(c->request());
+    if (!early) early = shared_->context.withhold(c->request());
     early ? c->respond(*std::move(early)) : shared_->routes.route(c);
   });
 }

@@ -107,15 +107,27 @@ const image_variable* find_image_variable(std::string_view name, const std::stri
   return nullptr;
 }
 
+/// Whether a variable with `part` in its name is a switch that is on.
+bool turns_on(const char* part, std::string_view name, const std::string& word) {
+  const auto is_on = parse_switch(word);
+  return capitalized(name).find(part) != std::string::npos && is_on && *is_on;
+}
+
+/// A secret, or the switch unless it is off: it may be empty or misspelled by mistake.
+bool implies_auth(std::string_view setting, const std::string& word) {
+  if (setting == "auth-token-key" || setting.starts_with("auth-identity-")) return true;
+  const auto is_on = parse_switch(word);
+  return setting == "auth" && (!is_on || *is_on);
+}
+
 }  // namespace
 
-std::vector<ignored_variable> ignored_nacos_variables(const char* const* environment,
-                                                      bool has_auth) {
+std::vector<ignored_variable> ignored_nacos_variables(const char* const* environment) {
   variable_values all;
   for (; environment != nullptr && *environment != nullptr; ++environment) {
     const std::string_view entry = *environment;
     const auto equals = entry.find('=');
-    if (equals != std::string_view::npos && equals + 1 < entry.size()) {
+    if (equals != std::string_view::npos) {
       all.emplace(entry.substr(0, equals), entry.substr(equals + 1));
     }
   }
@@ -125,18 +137,12 @@ std::vector<ignored_variable> ignored_nacos_variables(const char* const* environ
     const auto* const known = find_image_variable(capitalized(name), word);
     if (known == nullptr || is_service_link(name, all)) continue;
     auto text = name + " is a Nacos variable and has no effect; ";
-    if (known->setting == nullptr) {
-      found.push_back({text + known->reason});
-      continue;
-    }
-    const std::string setting = known->setting;
-    text += "the equivalent is --" + setting + " (" + variable_of(setting) + ")";
-    const bool is_on = word == "TRUE" || word == "ON" || word == "YES" || word == "1";
-    const bool leaves_open = setting == "auth" && is_on && !has_auth;
-    if (leaves_open) {
-      text.insert(0, "AUTHENTICATION IS OFF, and any client can read and change all data: ");
-    }
-    found.push_back({std::move(text), leaves_open});
+    const std::string setting = known->setting == nullptr ? "" : known->setting;
+    if (value.empty() && setting != "auth") continue;
+    text += setting.empty() ? std::string(known->reason)
+                            : "the equivalent is --" + setting + " (" + variable_of(setting) + ")";
+    found.push_back({std::move(text), implies_auth(setting, word) || turns_on("_AUTH", name, word),
+                     turns_on("_TLS", name, word) || turns_on("_SSL", name, word)});
   }
   return found;
 }

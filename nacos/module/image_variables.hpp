@@ -9,12 +9,12 @@
 namespace troupe::apps {
 
 struct ignored_variable {
-  std::string message;       ///< names the variable and the equivalent setting, never the value
-  bool leaves_open = false;  ///< it asks for authentication, which is off
+  std::string message;  ///< names the variable and the equivalent setting, never the value
+  bool asks_for_auth = false;
+  bool asks_for_tls = false;
 };
 
 /// `environment`: NAME=VALUE entries, terminated by null.
-std::vector<ignored_variable> ignored_nacos_variables(const char* const* environment,
-                                                      bool has_auth);
+std::vector<ignored_variable> ignored_nacos_variables(const char* const* environment);
 
 }  // namespace troupe::apps

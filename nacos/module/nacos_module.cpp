@@ -33,13 +33,16 @@ class nacos_module final : public server_module {
 
   void declare(module_settings& settings) override {
     std::ranges::move(settings_.table(), std::back_inserter(settings.inside().settings));
+    for (const auto& ignored : apps::ignored_nacos_variables(environ)) {
+      if (ignored.asks_for_auth) settings.inside().auth_request = ignored.message;
+      if (ignored.asks_for_tls) settings.inside().tls_request = ignored.message;
+    }
   }
 
   error setup(module_context& context) override {
     auto& server = context.inside().server;
-    for (const auto& ignored : apps::ignored_nacos_variables(environ, server.options.auth)) {
-      ignored.leaves_open ? actors::log_error("{}", ignored.message)
-                          : actors::log_warning("{}", ignored.message);
+    for (const auto& ignored : apps::ignored_nacos_variables(environ)) {
+      actors::log_warning("{}", ignored.message);
     }
     const auto& running = server.running;
     const auto owner = std::make_shared<active>();
@@ -68,13 +71,6 @@ class nacos_module final : public server_module {
 
     auto& options = server.http_options;
     options.context_path = settings_.context_path;
-    if (!server.options.auth) {
-      actors::log_warning(
-          "authentication is off, so any client of a proxy that forwards {0}/ can also change all "
-          "data and act as a worker, through {0}/admin, {0}/kv, {0}/actors and {0}/workers; set "
-          "--auth, or forward only {0}/v1, {0}/v2 and {0}/v3",
-          settings_.context_path);
-    }
     options.config_history_days = settings_.config_history_days;
     options.shared.values["ephemeral-grace-ms"] = std::to_string(settings_.ephemeral_grace_ms);
     options.shared.values["config-history-days"] = std::to_string(settings_.config_history_days);

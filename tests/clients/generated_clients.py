@@ -18,8 +18,7 @@ from echo_apps import SOURCE
 from programs import ROOT, program
 from waiting import wait_until
 
-# Behind a proxy that forwards only /nacos, a client needs the document's base path.
-DOCUMENT = "/nacos/actors/v1/{}/openapi.json?int64=string"
+DOCUMENT = "/actors/v1/{}/openapi.json?int64=string"
 PAGE = ROOT / "docs/how-to/generate-a-client.md"
 
 
@@ -129,7 +128,7 @@ class Language(NamedTuple):
         document = node.get_json(DOCUMENT.format(app))
         (folder / "openapi.json").write_text(json.dumps(document), encoding="utf-8")
         calls = calls_for(app, document)
-        url = f"http://{node.http_address}{document['servers'][0]['url']}"
+        url = f"http://{node.http_address}"
         printed = run(folder, *self.build(tools, folder, calls), url, input=json.dumps(calls))
         for call, line in zip(calls, printed.splitlines(), strict=True):
             wanted = {"status": call["status"], "result": call["result"]}

@@ -9,8 +9,8 @@ import installed
 NAME = "openapi schema"
 CLAIM = "the documents are valid, and Schemathesis finds no disagreement with the node"
 SOURCE = echo_apps.SOURCE / "schemathesis"
-# Each app once, each form of 64-bit integers once, and with and without a base path.
-DOCUMENTS = ("/nacos/actors/v1/native/openapi.json?int64=string", "/actors/v1/remote/openapi.json")
+# Each app once, and each form of 64-bit integers once.
+DOCUMENTS = ("/actors/v1/native/openapi.json?int64=string", "/actors/v1/remote/openapi.json")
 EXCLUDED = (
     "positive_data_acceptance",  # hooks.py replaces it
     "negative_data_rejection",  # a request may have either form of a 64-bit integer

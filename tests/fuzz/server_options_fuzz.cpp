@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "codec/address.hpp"
 #include "server/options_table.hpp"
 #include "tests/fuzz/demands.hpp"
 
@@ -84,7 +85,12 @@ std::vector<std::string> flags_of(const trouped_options& o) {
                                "--auth-identity-key=" + o.auth_identity_key,
                                "--auth-identity-value=" + o.auth_identity_value});
   }
-  if (o.auth_clients) flags.emplace_back("--auth-clients");
+  if (o.auth) flags.emplace_back(o.auth_clients ? "--auth-clients" : "--auth-clients=false");
+  if (o.is_auth_turned_off) flags.emplace_back("--auth=false");
+  if (!o.auth_identity_previous.empty()) {
+    flags.push_back("--auth-identity-previous=" + o.auth_identity_previous);
+  }
+  if (o.is_tls_turned_off) flags.emplace_back("--tls-mode=off");
   if (!o.tls.certificate.empty()) {
     constexpr const char* modes[] = {"accept", "dial", "nodes", "all"};
     flags.insert(flags.end(),
@@ -111,10 +117,12 @@ void check_accepted(const trouped_options& o) {
                "addresses and directory are known");
   const bool is_guarded =
       !o.tls.certificate.empty() && o.tls.mode == troupe::actors::tls_mode::all && o.auth;
-  fuzz::demand(o.insecure_listen || is_guarded || apps::is_loopback(o.http),
+  fuzz::demand(o.insecure_listen || is_guarded || codec::is_loopback(o.http),
                "without TLS and users nobody but this machine is served");
-  fuzz::demand(o.insecure_listen || (is_guarded && o.auth_clients) || apps::is_loopback(o.listen),
+  fuzz::demand(o.insecure_listen || (is_guarded && o.auth_clients) || codec::is_loopback(o.listen),
                "without TLS and users no native client of another machine is served");
+  fuzz::demand(o.auth || o.is_auth_turned_off || (o.auth_token_key + o.auth_identity_value).empty(),
+               "a secret is not ignored unless authentication is turned off");
   fuzz::demand(std::any_of(o.members.begin(), o.members.end(),
                            [&](const auto& m) { return m.id == o.node_id; }),
                "the node is a member");

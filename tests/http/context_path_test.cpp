@@ -19,29 +19,57 @@ http::server_options with_base(const std::string& base) {
 
 }  // namespace
 
-TEST_CASE("the console and the routes that it calls are served below the context path") {
+TEST_CASE("with authentication, the console and its routes are served below the context path") {
   const std::string base = GENERATE("/nacos", "", "/registry/eu-1", "/nacos/eu");
   INFO(base);
-  const test::running_server s(with_base(base));
+  const auto auth = test::secured_server::settings();
+  const test::running_server s(with_base(base), {}, auth);
+  const test::http_headers as_node{{auth.identity_key, auth.identity_value}};
+  const auto get = [&](const std::string& target) { return s.get(target, as_node); };
   for (const auto* page : {"/", "/index.html", "/console"}) {
-    CHECK(s.get(base + page).header("Location") == base + "/console/");
+    CHECK(get(base + page).header("Location") == base + "/console/");
   }
   for (const auto* path : {"/console/", "/console/console.js", "/console/modules", "/metrics",
                            "/admin/v1/me", "/admin/v1/naming/services", "/health/live"}) {
-    CHECK(s.get(base + path).status == 200);
-    CHECK(s.get(path).status == 200);
+    CHECK(get(base + path).status == 200);
+    CHECK(get(path).status == 200);
   }
   const std::string config = "/v1/cs/configs?group=g&dataId=a";
-  CHECK(s.send("POST", base + config + "&content=text").body == "true");
-  CHECK(s.get("/nacos" + config).body == "text");
-  CHECK(s.get("/" + base + "//v1/cs/configs/?group=g&dataId=a").body == "text");
-  CHECK(s.get(base + "x" + config).status != 200);
+  CHECK(s.send("POST", base + config + "&content=text", {}, as_node).body == "true");
+  CHECK(get("/nacos" + config).body == "text");
+  CHECK(get("/" + base + "//v1/cs/configs/?group=g&dataId=a").body == "text");
+  CHECK(get(base + "x" + config).status != 200);
+  CHECK(s.send("POST", base + "/v1/auth/users/admin?password=b").status == 200);
   // Where an SDK signs in whose endpoint ends with the base.
-  CHECK(s.send("POST", base + "/nacos/v1/auth/login?username=a&password=b").status == 200);
+  CHECK(s.send("POST", base + "/nacos/v1/auth/login?username=nacos&password=b").status == 200);
   // Slashes still belong to the key.
-  CHECK(s.send("PUT", base + "/kv/v1/a//b/", "value").status == 200);
-  CHECK(s.get("/kv/v1/a//b/").body == "value");
-  CHECK(s.get(base + "/kv/v1/a/b").status == 404);
+  CHECK(s.send("PUT", base + "/kv/v1/a//b/", "value", as_node).status == 200);
+  CHECK(get("/kv/v1/a//b/").body == "value");
+  CHECK(get(base + "/kv/v1/a/b").status == 404);
+}
+
+TEST_CASE("without authentication, the context path has only Nacos's routes, health and metrics") {
+  const std::string base = GENERATE("/nacos", "/a/b");
+  const test::running_server s(with_base(base));
+  std::size_t withheld = 0;
+  for (auto [method, path] : s.routes()) {
+    const auto is_below = [&own = path](const char* root) { return own.starts_with(root); };
+    if (path == "/" || is_below("/nacos") || is_below("/console")) continue;
+    if (const auto open = path.find('{'); open != std::string::npos) {
+      path.replace(open, path.find('}') - open + 1, "x");
+    }
+    const bool is_public = is_below("/health") || is_below("/metrics");
+    for (const auto& prefix : {base, std::string("/nacos"), "/" + base + "/"}) {
+      INFO(method << ' ' << prefix << path);
+      const auto reply = s.send(method, prefix + path);
+      CHECK((reply.status == 403) == !is_public);
+      if (reply.body.find("--auth") != std::string::npos) ++withheld;
+    }
+  }
+  CHECK(withheld > 50);
+  CHECK(s.get(base + "/console/").header("Location") == "/console/");
+  CHECK(s.send("POST", base + "/v1/cs/configs?group=g&dataId=a&content=text").body == "true");
+  CHECK(s.send("PUT", "/kv/v1/a", "value").status == 200);
 }
 
 TEST_CASE("every route rejects an anonymous client below the context path as at its own path") {
@@ -67,15 +95,15 @@ TEST_CASE("a context path that would hide a route is rejected") {
   const std::vector<std::string> routes{"/", "/kv/v1/{...}", "/shop", "/nacos", "/nacos/v1/cs"};
   for (const auto* base : {"/kv", "/kv/v1", "/shop", "/nacos/v1", "/nacos/v1/cs"}) {
     INFO(base);
-    CHECK(http::context_path(base, routes).hidden_route());
+    CHECK(http::context_path(base, routes, true).hidden_route());
   }
   for (const auto* base : {"", "/nacos", "/kv2", "/v1", "/a/kv"}) {
     INFO(base);
-    CHECK_FALSE(http::context_path(base, routes).hidden_route());
+    CHECK_FALSE(http::context_path(base, routes, true).hidden_route());
   }
   const std::vector<std::string> module_with_v1{"/v1/orders", "/nacos/v1/cs"};
-  CHECK(http::context_path("", module_with_v1).hidden_route() == "/v1/orders");
-  CHECK_FALSE(http::context_path("/nacos", module_with_v1).hidden_route());
+  CHECK(http::context_path("", module_with_v1, true).hidden_route() == "/v1/orders");
+  CHECK_FALSE(http::context_path("/nacos", module_with_v1, true).hidden_route());
   CHECK(test::running_server().start_second(with_base("/admin")).message.starts_with("--context"));
 }
 

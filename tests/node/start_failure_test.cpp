@@ -55,6 +55,24 @@ TEST_CASE_METHOD(single_node, "a level_max below the floor is rejected before an
   CHECK(std::filesystem::is_empty(scratch.path()));
 }
 
+TEST_CASE_METHOD(single_node, "an unprotected node beyond loopback is rejected with the option") {
+  // A documentation address, which no machine has: the test opens no port beyond loopback.
+  const std::string address = "203.0.113.1:7101";
+  SECTION("as its own member address") {
+    options.members[options.id] = address;
+  }
+  SECTION("with check_client but no TLS") {
+    options.listen = address;
+    options.check_client = [](const auto&, const auto&, const auto& done) { done(error{}); };
+  }
+  check_failure("listen", "insecure_listen");
+  CHECK(std::filesystem::is_empty(scratch.path()));
+  options.insecure_listen = true;
+  const auto opened = node::open(options);
+  REQUIRE_FALSE(opened);
+  CHECK_THAT(opened.error().message, Contains("cannot listen on"));
+}
+
 TEST_CASE_METHOD(single_node, "a file in place of the directory is not reported as a disk error") {
   const auto file = scratch.path() + "/file";
   std::ofstream(file) << "text";

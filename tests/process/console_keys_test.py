@@ -1,20 +1,32 @@
 """The console's key-value page: TTLs, watches, transactions and idempotency keys. The browser
-uses the console below the context path, and may request nothing outside it."""
+uses the console below the context path, and may request nothing outside it. That needs --auth."""
 
 import json
 import time
 
+from accounts_test import AUTH
 from console_case import PHONE, WIDE, ConsoleCase, label
 
 MARKUP = "<img src=x onerror=alert(1)>"
 
 
 class ConsoleKeysTest(ConsoleCase):
-    flags = ("--context-path", "/team/nacos")
+    flags = (*AUTH, "--context-path", "/team/nacos")
     root = "/team/nacos"
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.browser.open(f"http://{cls.cluster.nodes[0].http_address}{cls.root}/console/")
+        cls.browser.wait_text("dialog", label("signIn.first"))
+        cls.browser.type("dialog input[name=password]", "secret")
+        cls.browser.click("dialog button[type=submit]")
+        cls.browser.wait_text("header", "nacos")
 
     def setUp(self):
         super().setUp()
+        self.token = json.loads(self.post("/nacos/v1/auth/login", username="nacos",
+                                          password="secret"))["accessToken"]
         self.browser.resize(*WIDE)
 
     def tearDown(self):
@@ -29,7 +41,8 @@ class ConsoleKeysTest(ConsoleCase):
     def assert_used(self, idempotency_key):
         client = self.node.client()
         self.addCleanup(client.close)
-        reused = client.request("PUT", "/kv/v1/other", "", {"Idempotency-Key": idempotency_key})
+        reused = client.request("PUT", "/kv/v1/other", "",
+                                {"Idempotency-Key": idempotency_key, "accessToken": self.token})
         self.assertEqual(reused.status, 400)
 
     def submit(self):
@@ -43,7 +56,7 @@ class ConsoleKeysTest(ConsoleCase):
         for page, shown in (("start", label("changes")), ("apps", label("apps.none")),
                             ("groups", "nacos_config"), ("nodes", label("metric.memory")),
                             ("services", "orders"), ("configs", "app.yaml"),
-                            ("namespaces", "public"), ("users", label("users.none"))):
+                            ("namespaces", "public"), ("users", "nacos")):
             self.browser.click("header nav a", label(page))
             self.browser.wait_text("main", shown)
             self.screenshot(f"context-{page}")

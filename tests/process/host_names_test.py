@@ -25,13 +25,11 @@ class HostNamesTest(unittest.TestCase):
             self.assertEqual(status_for(node, "proxy.example", 443), 200)
             for name in ("alias.example", "localhost", "nacos", socket.gethostname()):
                 self.assertEqual(status_for(node, name), 200, name)
-            self.assertIn("/nacos/workers", node.log.read_text(), "a warning about proxies")
 
     def test_with_authentication_every_name_passes(self):
         with Cluster(1, AUTH) as cluster:
             cluster.start()
             self.assertEqual(status_for(cluster.nodes[0], "site.example"), 200)
-            self.assertNotIn("/nacos/workers", cluster.nodes[0].log.read_text())
 
 
 if __name__ == "__main__":

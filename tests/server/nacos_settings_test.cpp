@@ -11,10 +11,9 @@ using namespace troupe::apps;
 
 namespace {
 
-std::vector<ignored_variable> ignored_in(std::vector<const char*> environment,
-                                         bool has_auth = false) {
+std::vector<ignored_variable> ignored_in(std::vector<const char*> environment) {
   environment.push_back(nullptr);
-  return ignored_nacos_variables(environment.data(), has_auth);
+  return ignored_nacos_variables(environment.data());
 }
 
 std::string context_path_of(const std::string& text) {
@@ -61,13 +60,19 @@ TEST_CASE("a Nacos variable is reported with its equivalent and without its valu
   CHECK(ignored_in({"MODE=standalone"}).size() == 1);
 }
 
-TEST_CASE("a Nacos variable that asks for authentication is an error while that is off") {
-  for (const auto* entry : {"NACOS_AUTH_ENABLE=true", "NACOS_AUTH_ENABLE=\"True\"\r",
-                            "nacos.core.auth.enabled=true", "NACOS_AUTH_ADMIN_ENABLE=1"}) {
-    CHECK(ignored_in({entry}).at(0).leaves_open);
-    CHECK_FALSE(ignored_in({entry}, true).at(0).leaves_open);
+TEST_CASE("a Nacos secret, or a switch that is not off, asks for authentication") {
+  for (const auto* entry :
+       {"NACOS_AUTH_ENABLE=true", "NACOS_AUTH_ENABLE=\"True\"\r", "nacos.core.auth.enabled=true",
+        "NACOS_AUTH_ADMIN_ENABLE=1", "NACOS_AUTH_ENABLE=ture", "NACOS_AUTH_ENABEL=true",
+        "NACOS_AUTH_TOKEN=x", "NACOS_AUTH_IDENTITY_VALUE=x"}) {
+    INFO(entry);
+    CHECK(ignored_in({entry}).at(0).asks_for_auth);
   }
-  CHECK_FALSE(ignored_in({"NACOS_AUTH_ENABLE=false"}).at(0).leaves_open);
+  for (const auto* entry :
+       {"NACOS_AUTH_ENABLE=false", "NACOS_AUTH_TOKEN_EXPIRE_SECONDS=60", "NACOS_DEBUG=true"}) {
+    INFO(entry);
+    CHECK_FALSE(ignored_in({entry}).at(0).asks_for_auth);
+  }
 }
 
 TEST_CASE("the variables of Kubernetes services and of other programs are not reported") {

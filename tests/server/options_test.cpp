@@ -415,6 +415,8 @@ TEST_CASE("with TLS and authentication for everybody a node listens beyond loopb
                              "--auth-identity-value=v"});
   CHECK(parse_with(flags));
   flags.emplace_back("--listen=0.0.0.0:7102");
+  CHECK(parse_with(flags));
+  flags.emplace_back("--auth-clients=false");
   CHECK_THAT(complaint_about(flags), Contains("without --auth-clients"));
   flags.emplace_back("--auth-clients");
   CHECK(parse_with(flags));
@@ -486,9 +488,49 @@ TEST_CASE("authentication is off unless asked for, and then needs its secrets") 
   CHECK(on->auth_token_seconds == 60);
   CHECK(on->auth_identity_key == "Troupe-Server");
   CHECK(on->auth_identity_value == "swordfish");
-  CHECK_FALSE(on->auth_clients);
-  CHECK(parse_with({"--auth", "--auth-clients"})->auth_clients);
+  CHECK(on->auth_clients);
+  CHECK_FALSE(parse_with({"--auth", "--auth-clients=false"})->auth_clients);
   CHECK_THAT(complaint_about({"--auth-clients"}), Contains("requires --auth"));
+}
+
+TEST_CASE("a variable that asks for authentication in vain is an error unless --auth is set") {
+  const std::pair<const char*, const char*> requests[] = {
+      {"TROUPE_AUTH", ""},          {"TROUPE_AUTH_ENABLED", "true"},
+      {"TROUPE_ENABLE_AUTH", "1"},  {"TROUPE_ATUH", "true"},
+      {"troupe_auth", "true"},      {"TROUPE_AUTH_TOKEN_KEY", ""},
+      {"TROUPE_AUTH_SECRET", "s3"}, {"TROUPE_AUTH_IDENTITY_VALUE", "s3"}};
+  for (const auto& [name, value] : requests) {
+    const variable request(name, value);
+    CHECK_THAT(complaint_about({}),
+               Contains("--auth is not set") && Contains(name) && !Contains("s3"));
+    const auto off = parse_with({"--auth=false"});
+    REQUIRE(off);
+    CHECK(off->is_auth_turned_off);
+    CHECK_FALSE(off->auth_clients);
+  }
+  const variable declined("TROUPE_AUTH_ENABLED", "false");
+  const variable of_kubernetes("TROUPE_AUTH_SERVICE_HOST", "192.0.2.1");
+  const auto open = parse_with({});
+  REQUIRE(open);
+  CHECK_FALSE(open->is_auth_turned_off);
+}
+
+TEST_CASE("a variable that asks for TLS in vain is an error unless TLS is on or turned off") {
+  const std::pair<const char*, const char*> requests[] = {{"TROUPE_TLS_CERTIFICATE", ""},
+                                                          {"TROUPE_TLS_AUTHORITY", ""},
+                                                          {"TROUPE_TLS_CERT", "c"},
+                                                          {"TROUPE_SSL", "true"}};
+  for (const auto& [name, value] : requests) {
+    const variable request(name, value);
+    CHECK_THAT(complaint_about({}), Contains("--tls-certificate is not set") && Contains(name));
+    CHECK(parse_with({"--tls-certificate=c", "--tls-key=k", "--tls-authority=a"}));
+    CHECK(parse_with({"--tls-mode=off"}));
+  }
+  const auto off = parse_with({"--tls-mode=off", "--tls-certificate=c"});
+  REQUIRE(off);
+  CHECK(off->is_tls_turned_off);
+  CHECK(off->tls.certificate.empty());
+  CHECK_THAT(complaint_about({"--tls-mode=off", "--http=0.0.0.0:8101"}), Contains("without TLS"));
 }
 
 TEST_CASE("the name of the servers' header is one, and no complaint repeats a secret") {

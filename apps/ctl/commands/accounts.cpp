@@ -1,4 +1,5 @@
 // troupectl user, token, role, permission: access control for nodes that run with --auth.
+#include <cstdlib>
 #include <iostream>
 #include <map>
 
@@ -7,6 +8,7 @@
 #include "apps/ctl/nacos_requests.hpp"
 #include "apps/ctl/table.hpp"
 #include "apps/ctl/terminal.hpp"
+#include "codec/saved_text.hpp"
 #include "http/wire/text_forms.hpp"
 #include "processors/configuration/account_messages.hpp"
 #include "processors/configuration/narrow_actions.hpp"
@@ -79,14 +81,23 @@ outcome list_accounts(session& s, const char* path, bool is_local, const char* n
 
 // ---- users -------------------------------------------------------------------------------------
 
-/// Without a password, the server generates one.
+/// Empty if it is not set.
+std::string identity_variable(const char* name) {
+  const char* const text = std::getenv(name);
+  return text == nullptr ? std::string() : codec::decode_variable(text).text;
+}
+
+/// Without a password, the server generates one. Beyond loopback, it requires the nodes' identity.
 outcome user_first_admin(session& s, const account_arguments&) {
   const auto given = read_new_password("the administrator (empty to generate one)");
   if (!given) return raft::unexpected<failure>(given.error());
   const auto& password = *given;
-  const auto made =
-      send_to_nacos(s, form("POST", std::string(users_path) + "/admin",
-                            password ? parameters{{"password", *password}} : parameters{}));
+  auto request = form("POST", std::string(users_path) + "/admin",
+                      password ? parameters{{"password", *password}} : parameters{});
+  const auto header = identity_variable("TROUPE_AUTH_IDENTITY_KEY");
+  const auto secret = identity_variable("TROUPE_AUTH_IDENTITY_VALUE");
+  if (!header.empty() && !secret.empty()) request.headers.emplace_back(header, secret);
+  const auto made = send_to_nacos(s, request);
   if (!made) {
     if (made.error().message.find(processors::auth::administrator_exists_text) ==
         std::string::npos) {

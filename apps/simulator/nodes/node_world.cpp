@@ -58,6 +58,7 @@ class node_world::host final : public node_simulator {
     wall_error_ = world_.up_to(world_.clock_spread);
     machine_.steady = {};
     options.data_directory = path_;
+    options.insecure_listen = true;  // a simulated node opens no port
     options.on_fatal = [this](const std::string& why) { fail("stops: " + why); };
     enter([&] {
       auto opened = node::internals::open(std::move(options), this);
