@@ -8,11 +8,12 @@ namespace troupe::codec {
 
 void fields(auto& f, is<catalog_request> auto& m) {
   f.tuple("request", 4);
-  f("action", m.action, as::at_most{static_cast<std::uint64_t>(catalog_action::place)});
+  f("action", m.action, as::at_most{static_cast<std::uint64_t>(catalog_action::create_new)});
   f("name", m.name, as::binary{request_group_bytes_max});
   f("after", m.after, as::binary{request_group_bytes_max});
   f("limit", m.limit);
   if (m.action == catalog_action::place) f("layout", m.layout, as::tuple{3});
+  if (m.action == catalog_action::create_new) f("key", m.key, as::binary{creation_key_bytes_max});
 }
 
 void fields(auto& f, is<catalog_page> auto& m) {

@@ -2,6 +2,7 @@
 // sends them. Independent of how they are carried out. See docs/specification/wire-format.md.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -10,6 +11,7 @@
 #include "codec/decode_error.hpp"
 #include "codec/kind_layout.hpp"
 #include "raft/expected.hpp"
+#include "raft/types.hpp"
 
 namespace troupe::codec {
 
@@ -22,9 +24,14 @@ inline bool says_catalog_is_unknown(std::string_view message) {
 }
 
 inline constexpr std::uint32_t catalog_page_max = 10'000;
+inline constexpr std::size_t creation_key_bytes_max = 256;
 
 /// The values are on the wire: never renumber them.
-enum class catalog_action : std::uint8_t { create, remove, list, find, place };
+enum class catalog_action : std::uint8_t { create, remove, list, find, place, create_new };
+
+constexpr bool is_creation(catalog_action action) {
+  return action == catalog_action::create || action == catalog_action::create_new;
+}
 
 constexpr bool is_change(catalog_action action) {
   return action != catalog_action::list && action != catalog_action::find;
@@ -37,10 +44,14 @@ struct catalog_request {
   std::uint32_t limit = 0;
   kind_layout layout{};      ///< only to place
   bool is_restored = false;  ///< only to create; see placement::create_group. Never sent.
+  std::string key{};         ///< only for create_new: the idempotency key, if there is one
   friend bool operator==(const catalog_request&, const catalog_request&) = default;
 };
 
-/// The response to `list`. That to `create` and `find` is the group's exact name, and that to
+/// The index of the response to a creation, if that request has created the group.
+inline constexpr raft::log_index index_if_created{1};
+
+/// The response to `list`. That to a creation and `find` is the group's exact name, and that to
 /// `remove` and `place` is empty.
 struct catalog_page {
   std::vector<std::string> groups{};

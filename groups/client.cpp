@@ -14,6 +14,7 @@
 #include "actors/ticker.hpp"
 #include "codec/catalog.hpp"
 #include "codec/frame.hpp"
+#include "codec/group_name.hpp"
 #include "groups/address.hpp"
 #include "groups/requests/client_router.hpp"
 #include "groups/requests/timed_backend.hpp"
@@ -24,8 +25,20 @@ using groups::clock;
 
 namespace {
 
+constexpr std::chrono::milliseconds pause_between_removals{100};
+
+std::chrono::milliseconds time_until(clock::time_point deadline) {
+  return std::chrono::milliseconds{milliseconds_left(clock::now(), deadline)};
+}
+
+/// From the response to `find`, whose error quotes a group that is being removed. Empty if none.
+std::string_view exact_name_of(const result& found, std::string_view group) {
+  return found ? found->data.view() : codec::exact_name_quoted_in(found.error().message, group);
+}
+
 /// Sends every request to the router. Outlives the client: then requests fail.
-class remote_backend : public groups::timed_backend {
+class remote_backend : public groups::timed_backend,
+                       public std::enable_shared_from_this<remote_backend> {
  public:
   explicit remote_backend(groups::client_router_actor router) : router_(std::move(router)) {}
 
@@ -48,7 +61,72 @@ class remote_backend : public groups::timed_backend {
     r.group = group;
     r.data = std::move(request);
     r.after = options.after;
-    ask(std::move(r), options.timeout, std::move(done));
+    if (!r.after || codec::kind_named_by(group).empty()) {
+      return ask(std::move(r), options.timeout, std::move(done));
+    }
+    // A node that fails does not say which group it had, and the index is only for that one.
+    const auto deadline = deadline_after(clock::now(), options.timeout);
+    auto ask_found = [self = shared_from_this(), r = std::move(r), deadline,
+                      done = std::move(done)](const result& found) mutable {
+      if (!found && is_retriable(found.error().code)) return done(found);
+      const auto exact = exact_name_of(found, r.group);
+      if (!exact.empty()) r.group = exact;  // otherwise the node says why it rejects the query
+      self->ask(std::move(r), time_until(deadline), std::move(done));
+    };
+    ask_catalog({codec::catalog_action::find, group}, options.timeout, std::move(ask_found));
+  }
+
+  void ask_catalog(const codec::catalog_request& request, std::chrono::milliseconds timeout,
+                   completion done) {
+    codec::request r;
+    const bool reads = !codec::is_change(request.action);
+    r.kind = reads ? codec::request_kind::query : codec::request_kind::propose;
+    r.group = codec::catalog_name;
+    r.data = raft::bytes(codec::encode_catalog_request(request));
+    ask(std::move(r), timeout, [done = std::move(done)](result replied) {
+      const bool is_older = !replied && replied.error().code == error_code::unknown_group &&
+                            codec::says_catalog_is_unknown(replied.error().message);
+      if (!is_older) return done(std::move(replied));
+      done(raft::unexpected(
+          error{error_code::refused, "the node runs a release without kinds; upgrade it", {}}));
+    });
+  }
+
+  /// Finds the group's ID first, so that no attempt can reach a later group of that name.
+  void remove(const std::string& group, clock::time_point deadline, completion done) {
+    if (codec::kind_named_by(group).empty()) {
+      return try_removal(group, deadline, std::nullopt, std::move(done));
+    }
+    auto remove_found = [self = shared_from_this(), group, deadline,
+                         done = std::move(done)](const result& found) {
+      auto name = exact_name_of(found, group);
+      // The removal says which permission it needs.
+      if (!found && found.error().code == error_code::refused) name = group;
+      if (name.empty()) return done(found);
+      self->try_removal(std::string(name), deadline, std::nullopt, done);
+    };
+    ask_catalog({codec::catalog_action::find, group}, time_until(deadline),
+                std::move(remove_found));
+  }
+
+  /// `doubt` is the error of an earlier attempt, which may have removed the group.
+  void try_removal(const std::string& group, clock::time_point deadline, std::optional<error> doubt,
+                   completion done) {
+    auto conclude = [self = shared_from_this(), group, deadline, doubt = std::move(doubt),
+                     done = std::move(done)](const result& r) {
+      if (r || (doubt && r.error().code == error_code::unknown_group)) return done(response{});
+      auto why = r.error();
+      if (why.code != error_code::outcome_unknown) {
+        return done(raft::unexpected(doubt.value_or(why)));
+      }
+      if (codec::split_exact_name(group).id.is_none()) return done(r);
+      why.message += "; to finish, remove " + codec::quoted_group(group);
+      if (time_until(deadline) <= 2 * pause_between_removals) return done(raft::unexpected(why));
+      groups::call_after(*self, pause_between_removals, [self, group, deadline, why, done] {
+        self->try_removal(group, deadline, why, done);
+      });
+    };
+    ask_catalog({codec::catalog_action::remove, group}, time_until(deadline), std::move(conclude));
   }
 
   void ask(codec::request r, std::chrono::milliseconds timeout, completion done) {
@@ -230,18 +308,11 @@ troupe::group client::group(const std::string& name) {
 
 void client::ask_catalog(const codec::catalog_request& request, std::chrono::milliseconds timeout,
                          completion done) {
-  codec::request r;
-  const bool reads = !codec::is_change(request.action);
-  r.kind = reads ? codec::request_kind::query : codec::request_kind::propose;
-  r.group = codec::catalog_name;
-  r.data = raft::bytes(codec::encode_catalog_request(request));
-  internals_->backend->ask(std::move(r), timeout, [done = std::move(done)](result replied) {
-    const bool is_older = !replied && replied.error().code == error_code::unknown_group &&
-                          codec::says_catalog_is_unknown(replied.error().message);
-    if (!is_older) return done(std::move(replied));
-    done(raft::unexpected(
-        error{error_code::refused, "the node runs a release without kinds; upgrade it", {}}));
-  });
+  auto& backend = *internals_->backend;
+  if (request.action != codec::catalog_action::remove) {
+    return backend.ask_catalog(request, timeout, std::move(done));
+  }
+  backend.remove(request.name, deadline_after(clock::now(), timeout), std::move(done));
 }
 
 void client::transfer(const std::string& group, const std::string& peer, completion done) {

@@ -23,7 +23,9 @@ completion with_identity(std::function<void(group_catalog::identified)> done) {
   return [done = std::move(done)](const result& r) {
     if (!r) return actors::call_back(done, group_catalog::identified(raft::unexpected(r.error())));
     const auto [name, id] = codec::split_exact_name(r->data.view());
-    actors::call_back(done, group_catalog::identified(group_identity{std::string(name), id}));
+    const bool created = r->index == codec::index_if_created;
+    actors::call_back(done,
+                      group_catalog::identified(group_identity{std::string(name), id, created}));
   };
 }
 
@@ -64,6 +66,20 @@ std::future<group_catalog::identified> group_catalog::find_or_create_group(
     const std::string& group, std::chrono::milliseconds timeout) {
   return watched_future::of<identified>(
       [&](const auto& done) { find_or_create_group(group, timeout, done); });
+}
+
+void group_catalog::create_new_group(const std::string& group, const std::string& idempotency_key,
+                                     std::chrono::milliseconds timeout,
+                                     std::function<void(identified)> done) {
+  ask_catalog({.action = codec::catalog_action::create_new, .name = group, .key = idempotency_key},
+              timeout, with_identity(std::move(done)));
+}
+
+std::future<group_catalog::identified> group_catalog::create_new_group(
+    const std::string& group, const std::string& idempotency_key,
+    std::chrono::milliseconds timeout) {
+  return watched_future::of<identified>(
+      [&](const auto& done) { create_new_group(group, idempotency_key, timeout, done); });
 }
 
 void group_catalog::find_group(const std::string& group, std::chrono::milliseconds timeout,

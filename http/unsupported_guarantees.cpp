@@ -26,11 +26,12 @@ enum route_set : unsigned {
   resharding_start = 1U << 8U,
   /// Of an administrative change, the parts that it does not read.
   unread_part = 1U << 9U,
+  group_creation = 1U << 10U,
 
   single_key = key_read | key_put | key_delete,
   key_writes = key_put | key_delete | key_transaction,
   key_routes = single_key | key_list | key_transaction,
-  all_writes = key_writes | actor_call | other_write | resharding_start,
+  all_writes = key_writes | actor_call | other_write | resharding_start | group_creation,
   all_routes = key_routes | all_writes | other_read,
 };
 
@@ -50,7 +51,7 @@ constexpr std::string_view condition_advice =
 constexpr std::string_view ttl_advice =
     "PUT /kv/v1/{key} takes the parameter ttl_ms, and a put in POST /kv/v1 the field \"ttl_ms\"";
 constexpr std::string_view retry_advice =
-    "writes to /kv/v1 and calls of actors take the header Idempotency-Key";
+    "writes to /kv/v1, calls of actors and creations of groups take the header Idempotency-Key";
 constexpr std::string_view watch_advice =
     "to wait for changes, use GET /kv/v1?watch=true with key or prefix, and cursor";
 constexpr std::string_view prefix_advice =
@@ -83,10 +84,10 @@ constexpr guarantee parameter_guarantees[] = {
 
 constexpr guarantee header_guarantees[] = {
     {"If-Match", all_routes, condition_advice, single_key},
-    {"If-None-Match", all_writes, condition_advice, single_key},
+    {"If-None-Match", all_writes, condition_advice, single_key | group_creation},
     {"If-Unmodified-Since", all_routes, condition_advice},
     {"If", all_routes, condition_advice},
-    {"Idempotency-Key", all_writes, retry_advice, key_writes | actor_call},
+    {"Idempotency-Key", all_writes, retry_advice, key_writes | actor_call | group_creation},
     {"X-Idempotency-Key", all_writes, retry_advice},
     {"TTL", all_writes, ttl_advice},
     {"X-TTL", all_writes, ttl_advice},
@@ -105,6 +106,10 @@ unsigned route_of(const request& r) {
   if (r.method == "POST" && r.path.starts_with("/admin/v1/apps/") &&
       r.path.ends_with("/resharding")) {
     return resharding_start;
+  }
+  constexpr std::string_view groups = "/admin/v1/groups/";
+  if (r.method == "PUT" && r.path.starts_with(groups) && r.path.rfind('/') < groups.size()) {
+    return group_creation;
   }
   if (r.path.starts_with("/admin/")) return is_read ? other_read : other_write;
   return no_route;

@@ -30,11 +30,15 @@ struct group_spec;
 struct group_identity {
   std::string name;   ///< `KIND:KEY`
   raft::group_id id;  ///< a restore may give a group another one, so keep it out of the state
+  /// The call that returned this has created the group. Ignored by `==`.
+  bool created = false;
 
   /// `KIND:KEY@ID`. Give it to group() or remove_group() in place of the name: a request then fails
   /// with unknown_group, rather than reach a later group of that name.
   [[nodiscard]] std::string exact_name() const;
-  friend bool operator==(const group_identity&, const group_identity&) = default;
+  friend bool operator==(const group_identity& a, const group_identity& b) {
+    return a.name == b.name && a.id == b.id;
+  }
 };
 
 /// What a kind_definition's factory gets.
@@ -104,19 +108,30 @@ class group_catalog {
   group_catalog(const group_catalog&) = delete;
   group_catalog& operator=(const group_catalog&) = delete;
 
-  /// Succeeds once the group accepts commands, also if it existed before. Further errors: refused
-  /// (the cluster is full, or placement is paused), unknown_group (removed meanwhile).
+  /// Succeeds once the group accepts commands, also if it existed before, so use create_new_group()
+  /// for a sign-up. Further errors: refused (the cluster is full, or placement is paused),
+  /// unknown_group (removed meanwhile).
   void create_group(const std::string& group, std::function<void(error)> done);
   void create_group(const std::string& group, std::chrono::milliseconds timeout,
                     std::function<void(error)> done);
   [[nodiscard]] std::future<error> create_group(
       const std::string& group, std::chrono::milliseconds timeout = group_change_timeout);
 
-  /// Like create_group(), and returns the group that now has the name.
+  /// Like create_group(), and returns the group that now has the name. Of several calls, at most
+  /// one gets group_identity::created.
   void find_or_create_group(const std::string& group, std::chrono::milliseconds timeout,
                             std::function<void(identified)> done);
   [[nodiscard]] std::future<identified> find_or_create_group(
       const std::string& group, std::chrono::milliseconds timeout = group_change_timeout);
+
+  /// Like find_or_create_group(), but fails with duplicate_group if the name is taken. A call with
+  /// the `idempotency_key` that has created the group succeeds again, so give each sign-up its own,
+  /// such as a UUID, of up to 256 bytes. With an empty key, a repetition finds the name taken.
+  void create_new_group(const std::string& group, const std::string& idempotency_key,
+                        std::chrono::milliseconds timeout, std::function<void(identified)> done);
+  [[nodiscard]] std::future<identified> create_new_group(
+      const std::string& group, const std::string& idempotency_key,
+      std::chrono::milliseconds timeout = group_change_timeout);
 
   /// The group that has the name, after every change that had succeeded before the call. Further
   /// error: unknown_group.
@@ -127,8 +142,9 @@ class group_catalog {
 
   /// Deletes the group and its data, also on nodes that are down now. After success, requests get
   /// unknown_group, and the name can be used for a new group. That needs a majority of the group's
-  /// voters. Further error: unknown_group (there is no such group). Pass an exact name if the call
-  /// may be repeated, or it could remove a group that has been created under that name since.
+  /// voters. On a server, it first ends the permissions that name the group without a wildcard.
+  /// Further error: unknown_group (there is no such group). The call's own retries never reach a
+  /// later group of that name. To repeat it, pass the exact name, which outcome_unknown quotes.
   ///
   /// A node can also erase a group that was added with node::add(), once every node runs without
   /// its processor. That has no timeout, and after refused nothing was changed.

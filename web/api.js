@@ -344,7 +344,7 @@ export const cluster = {
 
 export const kinds = {
   /** @param {string} name KIND:KEY */
-  create: (name) => json("PUT", groupPath(name)),
+  create: (name) => json("PUT", groupPath(name), {}, { headers: { "If-None-Match": "*" } }),
   /**
    * @param {string} name
    * @returns {Promise<string>} KIND:KEY@ID

@@ -13,11 +13,6 @@
 namespace troupe::apps {
 namespace {
 
-std::string random_idempotency_key() {
-  std::random_device source;
-  return fmt::format("{:08x}{:08x}{:08x}{:08x}", source(), source(), source(), source());
-}
-
 /// Empty if there is no filter and no state is wanted.
 std::string filter_parameters(const actor_arguments& given) {
   std::string text;
@@ -52,6 +47,11 @@ void add_address_arguments(CLI::App& to, actor_arguments& given, bool has_key) {
 void add_list_options(CLI::App& to, actor_arguments& given) {
   to.add_option("--prefix", given.prefix, "only keys that start with this");
   to.add_option("--limit", given.limit, "maximum number of keys")->check(CLI::PositiveNumber);
+}
+
+std::string random_idempotency_key() {
+  std::random_device source;
+  return fmt::format("{:08x}{:08x}{:08x}{:08x}", source(), source(), source(), source());
 }
 
 void add_idempotency_option(CLI::App& to, actor_arguments& given) {

@@ -36,6 +36,7 @@ void add_address_arguments(CLI::App& to, actor_arguments& given, bool has_key);
 /// Adds --prefix and --limit.
 void add_list_options(CLI::App& to, actor_arguments& given);
 void add_idempotency_option(CLI::App& to, actor_arguments& given);
+std::string random_idempotency_key();
 
 /// Runs the command or query `given.name`, with an idempotency key.
 raft::expected<nlohmann::json, failure> send_to_actor(session& s, const actor_arguments& given);

@@ -48,9 +48,20 @@ struct group_change {
   bool may_be_made = false;  ///< a proposal was sent, or the directory shows the change
   bool was_created = false;  ///< if it is then removed, this change must not bring it back
   raft::group_id removing{};
+  std::vector<raft::group_id> proposed{};  ///< one for each attempt to create the group
   std::string obstacle = "other changes are ahead of it";
 
   [[nodiscard]] bool is(catalog_action action) const { return asked.action == action; }
+  [[nodiscard]] bool creates() const { return codec::is_creation(asked.action); }
+  /// Whether this change has created the group, or an earlier one with its idempotency key.
+  [[nodiscard]] bool has_created(raft::group_id id) const {
+    return asked.key.empty() ? std::ranges::count(proposed, id) > 0
+                             : has_creation_key(id, asked.key);
+  }
+  /// How an error names the group. The exact name lets the caller repeat a removal safely.
+  [[nodiscard]] std::string subject(const std::string& group) const {
+    return removing.is_none() ? group : codec::exact_group_name(group, removing);
+  }
 };
 
 bool expects_kind(const cluster_parts& node, std::string_view kind) {
@@ -60,6 +71,10 @@ bool expects_kind(const cluster_parts& node, std::string_view kind) {
 
 error removed_meanwhile(const std::string& group) {
   return {error_code::unknown_group, "group '" + group + "' was removed meanwhile", {}};
+}
+
+error name_is_taken(const std::string& group) {
+  return {error_code::duplicate_group, "group '" + group + "' already exists", {}};
 }
 
 const char* activity_of(const group_change& change) {
@@ -103,7 +118,8 @@ class group_changer::changes {
       : node_(owner.node_),
         backend_(owner.backend_),
         others_(owner.others_),
-        inbox_(*owner.inbox_) {}
+        inbox_(*owner.inbox_),
+        owner_(&owner) {}
 
   clock::time_point step(clock::time_point now) {
     now_ = now;
@@ -152,14 +168,28 @@ class group_changer::changes {
     } else {
       ready_.push_back(group);
     }
+    if (why.code == error_code::ok && ended.creates()) return report_creation(group, ended);
     result outcome = response{};
-    if (why.code != error_code::ok) {
-      outcome = raft::unexpected(why);
-    } else if (ended.is(catalog_action::create)) {
-      outcome = identify(node_, group);
-      if (!outcome) outcome = raft::unexpected(removed_meanwhile(group));
-    }
+    if (why.code != error_code::ok) outcome = raft::unexpected(why);
     for (const auto& waiter : ended.waiters) waiter.done->answer(outcome);
+  }
+
+  void report_creation(const std::string& group, const group_change& change) const {
+    const auto found = identify(node_, group);
+    bool is_creator = found && change.has_created(codec::split_exact_name(found->data.view()).id);
+    for (const auto& waiter : change.waiters) {
+      if (!found) {
+        waiter.done->fail(removed_meanwhile(group));
+      } else if (is_creator) {
+        waiter.done->answer(response{found->data, codec::index_if_created, {}});
+      } else if (change.is(catalog_action::create_new)) {
+        waiter.done->fail(name_is_taken(group));
+      } else {
+        waiter.done->answer(found);
+      }
+      // Only a key shows that equal requests are from the same caller.
+      if (change.asked.key.empty()) is_creator = false;
+    }
   }
 
   void pause(const std::string& group, std::string obstacle) {
@@ -187,15 +217,18 @@ class group_changer::changes {
         expiry_at_ = std::min(expiry_at_, waiter.deadline);
         return false;
       }
-      waiter.done->fail(change.may_be_made ? error_code::outcome_unknown : error_code::no_leader,
-                        activity_of(change) + group + "' has timed out: " + change.obstacle);
+      waiter.done->fail(
+          change.may_be_made ? error_code::outcome_unknown : error_code::no_leader,
+          activity_of(change) + change.subject(group) + "' has timed out: " + change.obstacle);
       return true;
     });
   }
 
-  static void commit_to(group_change& change, std::string obstacle) {
-    static const auto interrupted = std::make_shared<const error>(
-        error{error_code::outcome_unknown, "the node stopped during the change", {}});
+  static void commit_to(const std::string& group, group_change& change, std::string obstacle) {
+    const auto interrupted = std::make_shared<const error>(
+        error{error_code::outcome_unknown,
+              "the node stopped during the change of '" + change.subject(group) + "'",
+              {}});
     change.may_be_made = true;
     change.obstacle = std::move(obstacle);
     for (const auto& waiter : change.waiters) waiter.done->if_dropped(interrupted);
@@ -241,11 +274,11 @@ class group_changer::changes {
           propose(group, change);
           break;
         case group_step::action::wait:
-          if (!change.removing.is_none()) commit_to(change, {});
+          if (!change.removing.is_none()) commit_to(group, change, {});
           pause(group, step.why.message);
           break;
         case group_step::action::finish:
-          if (change.is(catalog_action::create)) {
+          if (change.creates()) {
             await_leader(group, change);
           } else {
             change.is(catalog_action::remove) ? removed.push_back(group) : end(group, {});
@@ -272,6 +305,10 @@ class group_changer::changes {
         step = is_placing ? next_placing_step(state, group, change.asked.layout, is_expected)
                           : next_creation_step(state, group, is_expected);
       }
+      if (change.is(catalog_action::create_new) && step.next == group_step::action::finish &&
+          !change.has_created(state.group_ids.at(group))) {
+        step = {group_step::action::fail, name_is_taken(group)};
+      }
     });
     change.removing = step.removing;
     if (change.was_created && step.next != group_step::action::finish) {
@@ -286,18 +323,26 @@ class group_changer::changes {
     placement::command command = placement::remove_group{change.removing};
     if (change.is(catalog_action::place)) {
       command = placement::place_kind{group, change.asked.layout};
-    } else if (change.is(catalog_action::create)) {
+    } else if (change.creates()) {
       auto voters = next_voters(std::string(codec::kind_named_by(group)));
       if (!voters) return pause(group, std::move(voters).error());
-      command = placement::create_group{
-          group, {draw_group_id(), *std::move(voters)}, change.asked.is_restored};
+      const auto& key = change.asked.key;
+      const auto id = key.empty() ? draw_group_id() : id_for_creation(key, draw_group_id());
+      change.proposed.push_back(id);
+      command = placement::create_group{group, {id, *std::move(voters)}, change.asked.is_restored};
     }
-    commit_to(change, "the directory has not responded");
+    commit_to(group, change, "the directory has not responded");
     ++in_flight_;
-    node_.cluster->propose(
-        command, std::nullopt, [inbox = inbox_, group](const directory_result& outcome) {
-          inbox.post([&](events& mail) { mail.progressed.push_back({group, outcome.why}); });
-        });
+    const auto report = [inbox = inbox_, group](const error& why) {
+      inbox.post([&](events& mail) { mail.progressed.push_back({group, why}); });
+    };
+    const auto send = [cluster = node_.cluster, command, report](const error& why) {
+      if (why.code != error_code::ok) return report(why);
+      cluster->propose(command, std::nullopt,
+                       [report](const directory_result& outcome) { report(outcome.why); });
+    };
+    if (!change.is(catalog_action::remove)) return send({});
+    owner_->prepare_removal(change.subject(group), send);
   }
 
   void take(const events::progress& progress) {
@@ -319,7 +364,7 @@ class group_changer::changes {
 
   /// An attempt is short, so that groups without a leader do not keep the others waiting.
   void await_leader(const std::string& group, group_change& change) {
-    commit_to(change, no_leader_yet);
+    commit_to(group, change, no_leader_yet);
     change.was_created = true;
     ++in_flight_;
     backend_->barrier(
@@ -417,6 +462,7 @@ class group_changer::changes {
   const std::shared_ptr<local_backend> backend_;
   const std::shared_ptr<const neighbours> others_;
   const actors::inbox<events> inbox_;
+  const group_changer* owner_;  ///< it stops the loop before it ends
 
   clock::time_point now_;
   std::map<std::string, std::list<group_change>> by_group_;
@@ -449,6 +495,12 @@ group_changer::group_changer(cluster_parts node, std::shared_ptr<local_backend> 
 
 group_changer::~group_changer() {
   stop();
+}
+
+void group_changer::prepare_removal(const std::string& name,
+                                    std::function<void(error)> done) const {
+  const auto step = before_removal_.get();
+  step ? (*step)(name, std::move(done)) : done({});
 }
 
 void group_changer::start(caf::actor_system& system,

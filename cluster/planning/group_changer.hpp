@@ -13,9 +13,12 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <memory>
+#include <string>
 
 #include "actors/loop_actor.hpp"
+#include "actors/published.hpp"
 #include "cluster/cluster_parts.hpp"
 #include "codec/catalog.hpp"
 #include "groups/requests/local_backend.hpp"
@@ -32,6 +35,13 @@ class group_changer {
   ~group_changer();
   group_changer(const group_changer&) = delete;
   group_changer& operator=(const group_changer&) = delete;
+
+  /// Gets a group's exact name, or a kind for all its groups. It must not block, and is repeated.
+  using removal_step = std::function<void(const std::string& name, std::function<void(error)>)>;
+  /// From now on, a removal is proposed only after `step` has succeeded.
+  void precede_removals_with(removal_step step) { before_removal_.set(std::move(step)); }
+  /// Takes that step, if there is one.
+  void prepare_removal(const std::string& name, std::function<void(error)> done) const;
 
   /// Requests that come earlier wait for it.
   void start(caf::actor_system& system, const std::shared_ptr<replica_keeper>& replicas);
@@ -53,6 +63,7 @@ class group_changer {
   const std::shared_ptr<local_backend> backend_;
   const std::shared_ptr<neighbours> others_;
   const std::shared_ptr<void> places_ = std::make_shared<char>();  ///< each request holds a copy
+  actors::published<removal_step> before_removal_;
   actors::loop_actor loop_{"group_changer", actors::loop_actor::runs::detached};
   const std::unique_ptr<actors::inbox<events>> inbox_;
 };

@@ -104,8 +104,11 @@ error check_catalog_request(const codec::catalog_request& request) {
   const bool is_placing = request.action == codec::catalog_action::place;
   if (request.action != codec::catalog_action::list && !is_placing) {
     const auto [name, id] = codec::split_exact_name(request.name);
-    if (!id.is_none() && request.action == codec::catalog_action::create) {
+    if (!id.is_none() && codec::is_creation(request.action)) {
       return invalid(quoted + " has an ID, but the cluster chooses that of a new group");
+    }
+    if (request.key.size() > codec::creation_key_bytes_max) {
+      return invalid("the idempotency key has more than 256 bytes");
     }
     if (!codec::kind_named_by(name).empty()) return {};
     return invalid(quoted +
@@ -141,6 +144,18 @@ group_step next_creation_step(const placement::directory& state, const std::stri
                               : placement::rejection_code::too_many_groups;
   return failed_step(error_code::refused, "group '" + group + "' cannot be created: " +
                                               placement::describe({code, {}, {}}, state));
+}
+
+raft::group_id id_for_creation(std::string_view key, raft::group_id random) {
+  constexpr std::uint64_t low_half = UINT32_MAX;
+  // IDs 0 and 1 are reserved.
+  const auto salt = std::max<std::uint64_t>(random.value() & low_half, 2);
+  const auto hash = codec::group_id_of(std::to_string(salt).append(":").append(key)).value();
+  return raft::group_id{(hash & ~low_half) | salt};
+}
+
+bool has_creation_key(raft::group_id id, std::string_view key) {
+  return id_for_creation(key, id) == id;
 }
 
 group_step next_removal_step(const placement::directory& state, const std::string& group,
@@ -186,6 +201,11 @@ raft::expected<std::string, error> exact_name_in(const placement::directory& sta
   const std::string name(wanted.name);
   const bool is_of_kind = state.is_kind(std::string(codec::kind_named_by(name)));
   const auto* id = is_of_kind ? placement::lookup(state.group_ids, name) : nullptr;
+  if (const auto* closing = placement::lookup(state.closing_ids, std::string(group))) {
+    const auto quoted = codec::quoted_group(codec::exact_group_name(name, *closing));
+    return raft::unexpected(
+        error{error_code::unknown_group, "group " + quoted + " is being removed", {}});
+  }
   if (id == nullptr || (!wanted.id.is_none() && *id != wanted.id)) {
     return raft::unexpected(no_such_group(name, id != nullptr));
   }

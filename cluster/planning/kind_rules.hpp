@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "cluster/placement/directory/records.hpp"
 #include "codec/catalog.hpp"
@@ -33,6 +34,13 @@ struct group_step {
 group_step next_creation_step(const placement::directory& state, const std::string& group,
                               bool is_expected);
 
+/// The ID of a new group, by which has_creation_key() can recognize a repeated request. Nothing
+/// else is stored. Half of its bits are those of `random`, and the others a hash of these and
+/// `key`.
+raft::group_id id_for_creation(std::string_view key, raft::group_id random);
+/// True for one in 2^32 of the groups that were created with another key.
+bool has_creation_key(raft::group_id id, std::string_view key);
+
 /// `removing` is that of the previous step, or none at first. It keeps a removal that is repeated
 /// from reaching a later group of the same name. `only`, unless none, is the ID that the caller has
 /// given.
@@ -43,7 +51,8 @@ group_step next_removal_step(const placement::directory& state, const std::strin
 group_step next_placing_step(const placement::directory& state, const std::string& kind,
                              const codec::kind_layout& layout, bool is_expected);
 
-/// The exact name of the kind's group that has this name or exact name. Error: unknown_group.
+/// The exact name of the kind's group that has this name or exact name. Error: unknown_group,
+/// which quotes the exact name during a removal, so that a client can wait for its end.
 raft::expected<std::string, error> exact_name_in(const placement::directory& state,
                                                  std::string_view group);
 

@@ -57,11 +57,10 @@ std::string name_in(const client_request& r) {
 }
 
 /// A node that declines a command for a kind's group quotes the exact name in its message. Later
-/// attempts use that, so they cannot reach a successor of the group.
+/// attempts use that, so they cannot reach a successor of the group. Nor may a query that waits.
 void adopt_exact_name(codec::request& r, std::string_view message) {
-  if (r.kind != codec::request_kind::propose && r.kind != codec::request_kind::propose_session) {
-    return;
-  }
+  using kind = codec::request_kind;
+  if (r.kind != kind::propose && r.kind != kind::propose_session && !r.after) return;
   const auto exact = codec::exact_name_quoted_in(message, r.group);
   if (!exact.empty()) r.group = exact;
 }

@@ -91,6 +91,11 @@ bool is_exact_name(std::string_view group) {
   return !codec::split_exact_name(group).id.is_none();
 }
 
+/// An index means nothing in a later group of that name, so a query that waits must not reach one.
+bool stays_with_group(std::string_view group, const std::optional<raft::log_index>& after) {
+  return after || is_exact_name(group);
+}
+
 /// A gate would serve the query without the wait.
 bool rejects_wait(group_entry& entry, const raft::bytes& request, const query_options& options,
                   const completion& done) {
@@ -266,7 +271,7 @@ std::shared_ptr<local_backend::shard_request> local_backend::routed(const std::s
                                                                     clock::time_point deadline) {
   auto p = std::make_shared<shard_request>(*this, std::move(sent));
   p->group = group;
-  p->is_exact = is_exact_name(group);
+  p->is_exact = stays_with_group(group, p->request.after);
   p->needs = needs;
   p->deadline = deadline;
   const auto& placement = routing_->placement;
@@ -403,7 +408,7 @@ std::optional<query_request> local_backend::question(const group_entry_ptr& entr
                        .deadline = deadline_after(now, options.timeout),
                        .done = std::move(promised),
                        .after = options.after,
-                       .is_exact = is_exact_name(group)};
+                       .is_exact = stays_with_group(group, options.after)};
 }
 
 void local_backend::query(const std::string& group, raft::bytes request,
@@ -419,7 +424,8 @@ void local_backend::query(const std::string& group, raft::bytes request,
       is_held(*entry, request, options, done)) {
     return;
   }
-  auto again = [this, to = entry.get(), is_exact = is_exact_name(group), request, options, now] {
+  auto again = [this, to = entry.get(), is_exact = stays_with_group(group, options.after), request,
+                options, now] {
     return routed(is_exact ? to->exact_name() : to->name(), request, options, now);
   };
   auto asked = question(entry, group, std::move(request), options,

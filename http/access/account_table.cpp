@@ -23,6 +23,11 @@ using processors::matches_wildcard;
 /// colons.
 constexpr std::array<std::string_view, 2> kinds{":naming/", ":config/"};
 
+bool names_one_group(std::string_view resource) {
+  return resource.starts_with(auth::group_resource_prefix) &&
+         resource.find('*') == std::string_view::npos;
+}
+
 }  // namespace
 
 resource resource_of_groups(std::string_view name) {
@@ -45,6 +50,8 @@ bool action_permits(std::string_view granted, const resource& what, access_mode 
   if (!auth::is_broad_action(granted)) {
     return !what.action.empty() && matches_wildcard(granted, what.action);
   }
+  // A removal begins with finding the group's ID, so w permits that too.
+  if (what.is_group && how == access_mode::read && !what.action.empty()) return true;
   return how != access_mode::narrow && granted != (how == access_mode::read ? "w" : "r");
 }
 
@@ -112,6 +119,23 @@ bool account_table::has_permission(std::string_view user, const Suffices& suffic
 }
 
 bool account_table::permits(std::string_view user, const resource& what, access_mode how) const {
+  if (!what.is_group || !is_group_current_) return may_soon_permit(user, what, how);
+  bool is_named = false;
+  const bool has_wildcard =
+      has_permission(user, [&](std::string_view action, const resource_pattern& pattern) {
+        if (!action_permits(action, what, how) || !pattern.covers(what)) return false;
+        if (pattern.group != what.group || pattern.name != what.name || what.name == "*")
+          return true;
+        is_named = true;
+        return false;
+      });
+  // It may have been revoked while the group was confirmed.
+  return has_wildcard || (is_named && is_group_current_(what.group + ':' + what.name) &&
+                          may_soon_permit(user, what, how));
+}
+
+bool account_table::may_soon_permit(std::string_view user, const resource& what,
+                                    access_mode how) const {
   return has_permission(user, [&](std::string_view action, const resource_pattern& pattern) {
     return action_permits(action, what, how) && pattern.covers(what);
   });
@@ -202,6 +226,22 @@ std::vector<account_table::permission_row> account_table::permissions_of(
   return rows;
 }
 
+std::vector<account_table::permission_row> account_table::permissions_naming(
+    std::string_view name) const {
+  const bool is_kind = codec::is_valid_kind(name);
+  const auto wanted =
+      std::string(auth::group_resource_prefix).append(name).append(is_kind ? ":" : "");
+  const std::shared_lock lock(guard_);
+  std::vector<permission_row> rows;
+  for (auto at = known_.of_one_group.lower_bound({wanted, std::string(), std::string()});
+       at != known_.of_one_group.end(); ++at) {
+    const auto& [written, role, action] = *at;
+    if (is_kind ? !written.starts_with(wanted) : written != wanted) break;
+    rows.push_back({role, written, action});
+  }
+  return rows;
+}
+
 void account_table::begin() {
   const std::lock_guard lock(guard_);
   loading_.emplace();
@@ -255,10 +295,12 @@ void account_table::permission_put(const auth::permission& p) {
   const std::lock_guard lock(guard_);
   told().permissions[std::string(p.role)].insert_or_assign(
       {std::string(p.resource), std::string(p.action)}, std::move(*pattern));
+  if (names_one_group(p.resource)) told().of_one_group.emplace(p.resource, p.role, p.action);
 }
 
 void account_table::permission_erased(const auth::permission& p) {
   const std::lock_guard lock(guard_);
+  told().of_one_group.erase({std::string(p.resource), std::string(p.role), std::string(p.action)});
   auto& all = told().permissions;
   const auto found = all.find(p.role);
   if (found == all.end()) return;

@@ -4,11 +4,13 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -21,8 +23,8 @@ namespace troupe::http {
 struct resource {
   std::string namespace_id;  ///< "public" for the default one
   std::string group;
-  std::string name;       ///< with its kind: "naming/orders", "config/app.yaml"
-  bool is_actor = false;  ///< then `group` is the app, and `name` is "type/key"
+  std::string name;        ///< with its kind: "naming/orders", "config/app.yaml"
+  bool is_actor = false;   ///< then `group` is the app, and `name` is "type/key"
   bool is_worker = false;  ///< then `group` is the app
   std::string action{};    ///< the narrow action that also permits the request
   bool is_group = false;   ///< then `group` is the kind, and `name` the key
@@ -39,7 +41,7 @@ inline constexpr std::string_view group_namespace = "@group";
 /// For the group `KIND:KEY`, also by its exact name, or for all groups of a kind. A malformed name
 /// matches no permission.
 resource resource_of_groups(std::string_view name);
-/// For a command or a query, which only access_mode::narrow may ask for.
+/// For a command or a query with access_mode::narrow, and to find an ID with access_mode::read.
 resource resource_to_use(std::string_view group, bool is_command);
 
 enum class access_mode : std::uint8_t {
@@ -78,7 +80,16 @@ class account_table final : public processors::auth::account_observer {
   [[nodiscard]] bool has_administrator() const;
   /// Whether one of the user's roles may do it; an administrator may do everything.
   [[nodiscard]] bool permits(std::string_view user, const resource& what, access_mode how) const;
-  /// The same for a resource and an action as a permission writes them. False if it is malformed.
+  /// Like permits(), but also true while that is false only because of check_groups_with().
+  [[nodiscard]] bool may_soon_permit(std::string_view user, const resource& what,
+                                     access_mode how) const;
+  /// A permission that names one group without a wildcard then counts only if `is_current` is true
+  /// for its `KIND:KEY`; see group_permissions.hpp. Call it before the first request.
+  void check_groups_with(std::function<bool(const std::string& group)> is_current) {
+    is_group_current_ = std::move(is_current);
+  }
+  /// Like permits(), for a resource and an action as a permission writes them. False if it is
+  /// malformed.
   [[nodiscard]] bool permits(std::string_view user, std::string_view written,
                              std::string_view action) const;
   /// Whether the user may issue end users' tokens for at least some of the app's actors.
@@ -112,6 +123,8 @@ class account_table final : public processors::auth::account_observer {
   [[nodiscard]] std::vector<role_row> roles() const;  ///< by user, then role
   [[nodiscard]] std::vector<permission_row> permissions() const;
   [[nodiscard]] std::vector<permission_row> permissions_of(std::string_view user) const;
+  /// Those without a wildcard for the group `KIND:KEY`, or for any group of the kind `KIND`.
+  [[nodiscard]] std::vector<permission_row> permissions_naming(std::string_view name) const;
 
   // account_observer
   void begin() override;
@@ -142,6 +155,8 @@ class account_table final : public processors::auth::account_observer {
     std::map<std::string, stored_account, std::less<>> users;
     std::map<std::string, std::set<std::string, std::less<>>, std::less<>> roles;  ///< of users
     std::map<std::string, role_permissions, std::less<>> permissions;              ///< of roles
+    /// Those that name one group: the resource, the role and the action.
+    std::set<std::tuple<std::string, std::string, std::string>> of_one_group;
   };
   /// What is being told anew stands beside what is known until it is complete.
   tables& told() { return loading_ ? *loading_ : known_; }
@@ -150,6 +165,7 @@ class account_table final : public processors::auth::account_observer {
   tables known_;
   std::optional<tables> loading_;
   bool loaded_ = false;
+  std::function<bool(const std::string& group)> is_group_current_;
 };
 
 }  // namespace troupe::http

@@ -1,6 +1,7 @@
 #include "http/admin/call_routes.hpp"
 
 #include "codec/group_name.hpp"
+#include "http/access/client_replies.hpp"
 #include "http/admin/missing_group.hpp"
 #include "http/query_string.hpp"
 #include "http/wire/json_answer.hpp"
@@ -12,8 +13,16 @@ namespace {
 /// The text is parsed on a socket thread.
 constexpr std::size_t typed_bytes_max = 1U << 20U;
 
+constexpr const char* form_threw = "the text_form threw an exception";
+
+/// Only an operator gets the text of an exception.
+bool is_from_operator(const exchange& call, const guard& door) {
+  return call.user().empty() || door.who().accounts().is_administrator(call.user());
+}
+
 or_refusal<raft::bytes> bytes_of_typed(std::string_view text,
-                                       const decltype(text_form::read_command)& read) {
+                                       const decltype(text_form::read_command)& read,
+                                       bool is_operator) try {
   if (text.size() > typed_bytes_max) {
     const auto why = "the text is larger than " + std::to_string(typed_bytes_max) + " bytes";
     return raft::unexpected(answer_of({error_code::too_large, why, {}}));
@@ -21,6 +30,8 @@ or_refusal<raft::bytes> bytes_of_typed(std::string_view text,
   auto bytes = read ? read(text) : text_form::typed(std::string(text));
   if (!bytes) return malformed_part(bytes.error());
   return raft::bytes(std::move(*bytes));
+} catch (const std::exception& failed) {
+  return raft::unexpected(answer_of(500, "internal", is_operator ? failed.what() : form_threw));
 }
 
 /// A command has been applied by now, so its error must not be one that says otherwise.
@@ -33,43 +44,46 @@ response unshown_answer(bool is_command, const std::string& why) {
 }
 
 response shown_answer(std::string_view answer, const decltype(text_form::show_query_answer)& show,
-                      bool is_command) {
+                      bool is_command, bool is_operator) {
   try {
     return {200,
             show ? show(answer) : std::string(answer),
             "text/plain; charset=utf-8",
             {{"X-Content-Type-Options", "nosniff"}}};
   } catch (const std::exception& failed) {
-    return unshown_answer(is_command, failed.what());
+    return unshown_answer(is_command, is_operator ? failed.what() : form_threw);
   } catch (...) {
-    return unshown_answer(is_command, "the text_form threw an exception");
+    return unshown_answer(is_command, form_threw);
   }
 }
 
 /// With a `door`, the user must still be permitted when the response is sent.
 completion answer_as_text(const exchange_ptr& call, decltype(text_form::show_query_answer) show,
-                          bool is_command, const guard* door = nullptr) {
+                          bool is_command, bool is_operator, const guard* door = nullptr) {
   return on_strand(
       call,
-      [call, door, is_command, show = std::move(show)](const troupe::response& r) {
+      [call, door, is_command, is_operator, show = std::move(show)](const troupe::response& r) {
         if (door != nullptr && !door->confirm(call, need_of(call->request()))) return;
-        auto shown = shown_answer(r.data.view(), show, is_command);
+        auto shown = shown_answer(r.data.view(), show, is_command, is_operator);
         if (!r.index.is_none()) shown.headers.emplace_back("Troupe-Index", to_string(r.index));
         call->respond(std::move(shown));
       },
-      [](const error& why) { return answer_of(why); });
+      [is_operator](const error& why) {
+        return answer_of(is_operator ? why : without_processor_exception(why));
+      });
 }
 
 void call_command(const exchange_ptr& call, const group& to, const text_form& form,
-                  const guard& /*door*/) {
+                  const guard& door) {
   propose_options options;
   const auto query = read_query(call->request(), options.timeout);
   if (!query) return call->respond(query.error());
   options.timeout = query->timeout;
-  auto bytes = bytes_of_typed(call->request().body, form.read_command);
+  const bool is_operator = is_from_operator(*call, door);
+  auto bytes = bytes_of_typed(call->request().body, form.read_command, is_operator);
   if (!bytes) return call->respond(bytes.error());
   to.propose(std::move(*bytes), with_trace(call, options),
-             answer_as_text(call, form.show_command_answer, true));
+             answer_as_text(call, form.show_command_answer, true, is_operator));
 }
 
 void call_query(const exchange_ptr& call, const group& to, const text_form& form,
@@ -83,10 +97,12 @@ void call_query(const exchange_ptr& call, const group& to, const text_form& form
     if (!index) return call->respond(invalid_argument("after: is not an index, such as 0 or 17"));
     options->after = raft::log_index{*index};
   }
-  auto bytes = bytes_of_typed(query->values.find("text").value_or(""), form.read_query);
+  const bool is_operator = is_from_operator(*call, door);
+  auto bytes =
+      bytes_of_typed(query->values.find("text").value_or(""), form.read_query, is_operator);
   if (!bytes) return call->respond(bytes.error());
   to.query(std::move(*bytes), *options,
-           answer_as_text(call, form.show_query_answer, false, options->after ? &door : nullptr));
+           answer_as_text(call, form.show_query_answer, false, is_operator, &door));
 }
 
 /// Another node may have a kind that this one's program does not add, as during a rollout.

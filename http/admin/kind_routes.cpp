@@ -25,10 +25,16 @@ std::function<void(error)> confirm_with(const exchange_ptr& call, const char* fi
 
 /// The ID is text, because JavaScript would round such a number.
 std::function<void(group_catalog::identified)> identify_with(const exchange_ptr& call,
-                                                             nlohmann::ordered_json body) {
-  return [call, body = std::move(body)](const group_catalog::identified& found) {
-    call->post([call, body = body, found]() mutable {
-      if (!found) return call->respond(answer_of(found.error()));
+                                                             bool is_creation) {
+  return [call, is_creation](const group_catalog::identified& found) {
+    call->post([call, is_creation, found] {
+      if (!found) {
+        auto failed = answer_of(found.error());
+        if (found.error().code == error_code::duplicate_group) failed.status = 412;
+        return call->respond(std::move(failed));
+      }
+      auto body = nlohmann::ordered_json::object();
+      if (is_creation) body["created"] = found->created;
       body["id"] = to_string(found->id);
       body["exact_name"] = found->exact_name();
       call->respond(json_answer(body));
@@ -43,13 +49,23 @@ void put_group(const exchange_ptr& call, node& running, const std::string& group
   if (!body.empty() && parse_json(body) != nlohmann::json::object()) {
     return call->respond(invalid_argument("body: must be empty; a new group has no data"));
   }
-  running.find_or_create_group(group, query->timeout, identify_with(call, {{"created", true}}));
+  const auto condition = call->request().header("If-None-Match");
+  const auto key = call->request().header("Idempotency-Key");
+  if (condition && *condition != "*") {
+    return call->respond(invalid_argument("If-None-Match: must be *"));
+  }
+  if (key && key->empty()) return call->respond(invalid_argument("Idempotency-Key: is empty"));
+  if (!condition && !key) {
+    return running.find_or_create_group(group, query->timeout, identify_with(call, true));
+  }
+  running.create_new_group(group, std::string(key.value_or("")), query->timeout,
+                           identify_with(call, true));
 }
 
 void get_id(const exchange_ptr& call, node& running, const std::string& group) {
   const auto query = read_query(call->request(), query_options{}.timeout);
   if (!query) return call->respond(query.error());
-  running.find_group(group, query->timeout, identify_with(call, nlohmann::ordered_json::object()));
+  running.find_group(group, query->timeout, identify_with(call, false));
 }
 
 void delete_group(const exchange_ptr& call, node& running, const std::string& group) {

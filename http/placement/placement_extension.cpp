@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "cluster/placement/directory/apply.hpp"
 #include "cluster/placement/wording.hpp"
 #include "http/placement/placement_description.hpp"
 #include "http/placement/placement_metrics.hpp"
@@ -223,6 +224,19 @@ void propose_change(const source_ptr& from, const exchange_ptr& call,
   });
 }
 
+/// The preparation cannot be undone, so it is made only for a removal that `state` would accept.
+void remove_kind(const source_ptr& from, const exchange_ptr& call, placement::directory state,
+                 const placement::remove_app& removal) {
+  if (const auto tried = placement::apply(state, {}, removal); !tried) {
+    const auto why = placement::describe(tried.error(), state);
+    return call->respond(answer_of({error_code::refused, why, {}}));
+  }
+  from->before_kind_removal(removal.name, [from, call, removal](const error& why) {
+    why.code == error_code::ok ? propose_change(from, call, removal)
+                               : call->respond(answer_of(why));
+  });
+}
+
 /// Commands are made from an up-to-date directory, because they repeat parts of it.
 handler directory_change(const source_ptr& from, command_maker make) {
   return [from, make](const exchange_ptr& call, const std::string& subject) {
@@ -232,7 +246,12 @@ handler directory_change(const source_ptr& from, command_maker make) {
       post_aside(call, [from, make, call, subject] {
         const auto state = from->directory->snapshot();
         const auto command = make({*state, subject, call->request().body});
-        command ? propose_change(from, call, *command) : call->respond(answer_of(command.error()));
+        if (!command) return call->respond(answer_of(command.error()));
+        const auto* removal = std::get_if<placement::remove_app>(&*command);
+        if (removal != nullptr && state->is_kind(subject) && from->before_kind_removal) {
+          return remove_kind(from, call, *state, *removal);
+        }
+        propose_change(from, call, *command);
       });
     });
   };

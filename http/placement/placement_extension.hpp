@@ -31,6 +31,8 @@ struct placement_source {
   node_change replace_node;
   /// See groups::check_no_unregistered. May be null.
   std::function<error(raft::node_id, const std::set<std::string>& ignored)> check_removal;
+  /// Must succeed before a kind is removed; see group_permissions::end(). May be null.
+  std::function<void(const std::string& kind, std::function<void(error)> done)> before_kind_removal;
 };
 
 extension placement_extension(placement_source from);

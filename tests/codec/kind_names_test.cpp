@@ -37,11 +37,15 @@ TEST_CASE("format: a catalog request, byte for byte (on the wire: do not change)
   CHECK(bytes == std::string("\x94\x02\xc4\x01t\xc4\x03t:a\x02"));
   CHECK(decode_catalog_request(bytes).value() == request);
   CHECK_FALSE(decode_catalog_request(bytes.substr(0, bytes.size() - 1)));
-  CHECK_FALSE(decode_catalog_request("\x94\x05\xc4\x01t\xc4\x03t:a\x02"));
+  CHECK_FALSE(decode_catalog_request("\x94\x06\xc4\x01t\xc4\x03t:a\x02"));
   const catalog_request place{catalog_action::place, "t", "", 0, {5, {"z"}, true}};
   const std::string placed("\x94\x04\xc4\x01t\xc4\0\0\x93\x05\x91\xa1z\xc3", 14);
   CHECK(encode_catalog_request(place) == placed);
   CHECK(decode_catalog_request(placed).value() == place);
+  const catalog_request fresh{.action = catalog_action::create_new, .name = "t:u", .key = "k"};
+  const std::string created("\x94\x05\xc4\x03t:u\xc4\0\0\xc4\x01k", 13);
+  CHECK(encode_catalog_request(fresh) == created);
+  CHECK(decode_catalog_request(created).value() == fresh);
 }
 
 TEST_CASE("a list names the first groups of each kind, and counts the others") {

@@ -1,6 +1,8 @@
 // A group's ID, which tells it from a later group of the same name.
+#include <atomic>
 #include <mutex>
 
+#include "cluster/planning/group_changer.hpp"
 #include "tests/node/tenant_cluster.hpp"
 #include "troupe/caf.hpp"
 #include "troupe/client.hpp"
@@ -43,6 +45,82 @@ void add_recorded_kind(cluster& c, raft::node_id id, kind_calls& calls, bool is_
     calls.erased.emplace_back(id, group);
   };
   REQUIRE(c.at(id.value()).add(kind).code == error_code::ok);
+}
+
+std::unique_ptr<client> client_at(const cluster& c, std::uint64_t id) {
+  client_options options;
+  options.endpoints = {c.members().at(raft::node_id{id})};
+  return client::connect(options).value();
+}
+
+TEST_CASE("of several creations of one name, exactly one has created the group") {
+  tenant_cluster c(3);
+  const auto remote = client_at(c, 3);
+  std::vector<std::future<group_catalog::identified>> calls;
+  for (int i = 0; i < 3; ++i) {
+    calls.push_back(c.at(1).find_or_create_group("tenant:a"));
+    calls.push_back(c.at(2).find_or_create_group("tenant:a"));
+    calls.push_back(remote->find_or_create_group("tenant:a"));
+  }
+  CHECK(std::ranges::count_if(calls, [](auto& call) { return call.get().value().created; }) == 1);
+  CHECK(remote->find_or_create_group("tenant:b").get().value().created);
+  CHECK_FALSE(remote->find_group("tenant:b").get().value().created);
+}
+
+TEST_CASE("a taken name is rejected, except for the key that has created its group") {
+  tenant_cluster c(3);
+  const auto remote = client_at(c, 3);
+  const auto first = remote->create_new_group("tenant:a", "first").get().value();
+  const auto again = c.at(1).create_new_group("tenant:a", "first").get().value();
+  CHECK((first.created && again.created && again == first));
+  for (const char* key : {"second", ""}) {
+    CHECK(remote->create_new_group("tenant:a", key).get().error().code ==
+          error_code::duplicate_group);
+  }
+  c.remove("tenant:a");
+  CHECK(remote->create_new_group("tenant:a", "").get().value().created);
+  CHECK(remote->create_new_group("tenant:a", "first").get().error().code ==
+        error_code::duplicate_group);
+  c.remove("tenant:a");
+  CHECK(remote->create_new_group("tenant:a", "first").get().value().id != first.id);
+}
+
+TEST_CASE("a removal waits for its first step, and an unknown outcome has the exact name") {
+  tenant_cluster c(1);
+  const auto made = c.at(1).find_or_create_group("tenant:a").get().value();
+  c.at(1).inside().changer->precede_removals_with([](const auto& /*name*/, const auto& done) {
+    done(error{error_code::no_leader, "not now", {}});
+  });
+  const auto why = c.at(1).catalog().remove_group("tenant:a", std::chrono::seconds{3}).get();
+  CHECK(why.code == error_code::outcome_unknown);
+  CHECK_THAT(why.message, Catch::Contains(made.exact_name()));
+  CHECK(c.at(1).find_group("tenant:a").get().value() == made);
+}
+
+TEST_CASE("a client's removal and waiting query outlast their node, but not their group") {
+  const auto has_begun = std::make_shared<std::atomic<bool>>(false);
+  tenant_cluster c(3);
+  c.create("tenant:a");
+  const auto remote = client_at(c, 3);
+  const auto wait_for = [&](std::uint64_t index) {
+    return remote->group("tenant:a")
+        .query("", {std::chrono::minutes{2}, consistency::local, raft::log_index{index}});
+  };
+  REQUIRE(wait_for(0).get());
+  auto waiting = wait_for(1'000);
+  c.at(3).inside().changer->precede_removals_with(
+      [has_begun](const auto& /*name*/, const auto& /*done*/) { *has_begun = true; });
+  auto removal = remote->remove_group("tenant:a", std::chrono::minutes{2});
+  REQUIRE(eventually([&] { return has_begun->load(); }));
+
+  c.stop(raft::node_id{3});
+  c.remove("tenant:a");
+  c.create("tenant:a");
+  c.add("tenant:a", "5");
+  c.restart(3);
+  CHECK(removal.get().message.empty());
+  CHECK(waiting.get().error().code == error_code::unknown_group);
+  CHECK(c.sum_on(c.at(1), "tenant:a") == "5");
 }
 
 TEST_CASE("an exact name never reaches or removes a later group of that name") {

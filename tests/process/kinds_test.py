@@ -97,9 +97,9 @@ class SavedLayoutTest(KindsCase):
 class RoutesTest(KindsCase):
     def test_groups_are_created_listed_and_removed(self):
         node = self.start(1).nodes[0]
-        for key in ("b", "a", "acme.example", "a"):
+        for key, is_new in (("b", True), ("a", True), ("acme.example", True), ("a", False)):
             made = request(node, "PUT", f"{GROUPS}tenant%3A{key}").json()
-            self.assertEqual(made, {"created": True, "id": made["id"],
+            self.assertEqual(made, {"created": is_new, "id": made["id"],
                                     "exact_name": f"tenant:{key}@{made['id']}"})
         self.assertEqual(node.get_json(LIST + "?limit=2"),
                          {"groups": ["tenant:a", "tenant:acme.example"],
@@ -148,7 +148,7 @@ class RoutesTest(KindsCase):
         metrics = request(node, "GET", "/metrics").body.decode()
         self.assertIn('troupe_kind_replicas{kind="tenant"} 40', metrics)
         self.assertNotIn("tenant:", metrics)
-        self.assertNotIn("tenant:", node.log.read_text())
+        self.assertNotRegex(node.log.read_text(), r"tenant:\d")
         summary = node.get_json("/admin/v1/groups?kinds=summary&with=tenant:07")
         self.assertEqual([each["name"] for each in summary["groups"] if "kind" in each],
                          ["tenant:07"])

@@ -129,7 +129,7 @@ class RequestsTest(LeasesCase):
         routes = (({"command"}, "POST", "/command", "acquire door ann 1000"),
                   ({"query"}, "GET", "/query?text=holder+door", None),
                   ({"query"}, "GET", "/query?text=holder+door&after=0", None),
-                  ({"r", "query"}, "GET", "/id", None), ({"w"}, "PUT", "", None))
+                  ({"r", "w", "query"}, "GET", "/id", None), ({"w"}, "PUT", "", None))
         for granted in ("command", "query", "r", "w"):
             self.ctl(cluster, *admin, "permission", "grant", "service", "@group:" + ACME, granted)
             for needed, method, path, body in routes:

@@ -593,7 +593,7 @@ export const chinese = {
   "kind.noData": "还没有组报告数据。",
   "kind.create": "新建组",
   "kind.createTitle": "新建 {kind} 的组",
-  "kind.keyHint": "组名为 {kind}:KEY。键最多 128 个字符，可包含字母、数字、. _ 或 -。已存在的组不会被改变。",
+  "kind.keyHint": "组名为 {kind}:KEY。键最多 128 个字符，可包含字母、数字、. _ 或 -。已被占用的名称会被拒绝。",
   "kind.removeTitle": "删除 {name}？",
   "kind.removeWhy": "所有节点都会删除该组的数据。此操作无法撤销。",
   "group.name": "组",

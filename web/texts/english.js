@@ -592,7 +592,7 @@ export const english = {
   "kind.noData": "No group has reported any data.",
   "kind.create": "New group",
   "kind.createTitle": "New group of {kind}",
-  "kind.keyHint": "Its name is {kind}:KEY. A key has up to 128 letters, digits, . _ or -. A group that exists is not changed.",
+  "kind.keyHint": "Its name is {kind}:KEY. A key has up to 128 letters, digits, . _ or -. A name that is taken is rejected.",
   "kind.removeTitle": "Remove {name}?",
   "kind.removeWhy": "Every node deletes the group's data. This cannot be undone.",
   "group.name": "Group",

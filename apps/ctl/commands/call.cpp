@@ -8,6 +8,7 @@
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
+#include "codec/group_name.hpp"
 #include "http/wire/text_forms.hpp"
 
 namespace troupe::apps {
@@ -67,7 +68,14 @@ outcome call_group(session& s, const call_arguments& given) {
 }
 
 outcome query_group(session& s, const call_arguments& given) {
-  auto target = group_target(given.group) + "/query?text=" + http::percent_encode(given.text());
+  auto group = given.group;
+  if (given.after && !codec::kind_named_by(group).empty()) {
+    // The query may be repeated on another node, and the index is only for this group.
+    const auto found = send_for_json(s, {"GET", group_target(group) + "/id", {}, {}});
+    if (!found) return raft::unexpected<failure>(found.error());
+    group = cell(found->at("exact_name"));
+  }
+  auto target = group_target(group) + "/query?text=" + http::percent_encode(given.text());
   if (given.local) target += "&consistency=local";
   if (given.after) target += "&after=" + std::to_string(*given.after);
   return print_answer_to(s, {"GET", target, {}, {}}, given.after.has_value());

@@ -3,6 +3,7 @@
 #include <iostream>
 #include <map>
 
+#include "apps/ctl/actor_requests.hpp"
 #include "apps/ctl/backup/app_view.hpp"
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/group_problems.hpp"
@@ -10,6 +11,7 @@
 #include "apps/ctl/placement/reasons.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
+#include "codec/group_name.hpp"
 #include "codec/short_listing.hpp"
 #include "codec/unnamed_group.hpp"
 #include "http/wire/text_forms.hpp"
@@ -23,6 +25,8 @@ struct group_arguments {
   std::string group;
   std::string to;  ///< of a transfer
   bool lists_largest = false;
+  bool must_be_new = false;
+  std::string idempotency_key;
 };
 
 /// "2 at 127.0.0.1:7102", or "none".
@@ -136,15 +140,58 @@ outcome group_show(session& s, const group_arguments& arguments) {
   return {};
 }
 
-/// Creates or removes a group of a kind.
-outcome change_kind(session& s, const char* method, const std::string& group, const char* done) {
-  const auto answer = send_for_json(s, {method, group_target(group), {}, {}, true});
-  if (!answer) return raft::unexpected<failure>(answer.error());
-  return report(s, *answer, "group " + group + " is " + done);
+/// For a change that is safe to repeat: does so while its outcome is unknown and there is time.
+/// `advice` says how the user can repeat it.
+raft::expected<json, failure> send_until_known(session& s, const http_request& request,
+                                               const std::string& advice) {
+  constexpr int repetitions_max = 3;
+  const auto deadline = cluster_client::clock::now() + s.client.timeout() / 2;
+  auto first = send_for_json(s, request);
+  if (first || first.error().exit_code != exit_outcome_unknown) return first;
+  for (int i = 0; i < repetitions_max && cluster_client::clock::now() < deadline; ++i) {
+    auto again = send_for_json(s, request);
+    if (again || again.error().code == "duplicate_group") return again;
+    if (request.method == "DELETE" && again.error().code == "unknown_group") {
+      return json{{"removed", true}};
+    }
+  }
+  auto failed = first.error();
+  failed.message += "; to retry safely, " + advice;
+  return raft::unexpected<failure>(failed);
+}
+
+raft::expected<json, failure> send_creation(session& s, const group_arguments& arguments) {
+  http_request request{"PUT", group_target(arguments.group), {}, {}, true};
+  auto key = arguments.idempotency_key;
+  if (key.empty() && !arguments.must_be_new) return send_for_json(s, request);
+  if (key.empty()) key = random_idempotency_key();
+  request.headers = {{"If-None-Match", "*"}, {"Idempotency-Key", key}};
+  return send_until_known(s, request, "add --idempotency-key " + key);
 }
 
 outcome group_create(session& s, const group_arguments& arguments) {
-  return change_kind(s, "PUT", arguments.group, "ready");
+  const auto answer = send_creation(s, arguments);
+  if (!answer) return raft::unexpected<failure>(answer.error());
+  const bool is_new = answer->at("created").get<bool>();
+  return report(s, *answer,
+                "group " + arguments.group + (is_new ? " is ready" : " already exists"));
+}
+
+/// Finds the group's ID first, so that no attempt can reach a later group of that name.
+raft::expected<json, failure> send_removal(session& s, std::string group) {
+  if (codec::split_exact_name(group).id.is_none()) {
+    auto found = send_for_json(s, {"GET", group_target(group) + "/id", {}, {}});
+    if (!found && found.error().code == "forbidden") {
+      return send_for_json(s,
+                           {"DELETE", group_target(group), {}, {}, true});  // names its permission
+    }
+    // The error quotes a group whose removal is unfinished.
+    group = found ? cell(found->at("exact_name"))
+                  : std::string(codec::exact_name_quoted_in(found.error().message, group));
+    if (group.empty()) return found;
+  }
+  return send_until_known(s, {"DELETE", group_target(group), {}, {}, true},
+                          "run troupectl group remove " + group);
 }
 
 outcome group_id(session& s, const group_arguments& arguments) {
@@ -155,7 +202,9 @@ outcome group_id(session& s, const group_arguments& arguments) {
 
 outcome group_remove(session& s, const group_arguments& arguments) {
   if (arguments.group.find(':') != std::string::npos) {
-    return change_kind(s, "DELETE", arguments.group, "removed");
+    const auto answer = send_removal(s, arguments.group);
+    if (!answer) return raft::unexpected<failure>(answer.error());
+    return report(s, *answer, "group " + arguments.group + " is removed");
   }
   // The nodes take up to a minute to free the space of a large state.
   constexpr std::chrono::milliseconds erasing_max{65'000};
@@ -229,6 +278,9 @@ void add_group_commands(CLI::App& app, command& selected) {
   const auto [create, created] = add_command(
       *group, "create", "create a group of a kind, unless it exists", selected, group_create);
   create->add_option("group", created->group, "KIND:KEY, such as tenant:acme")->required();
+  create->add_flag("--new", created->must_be_new, "fail if the name is taken, as a sign-up must");
+  create->add_option("--idempotency-key", created->idempotency_key,
+                     "like --new, but succeed if this key has created the group");
   const auto [id, identified] =
       add_command(*group, "id", "print a group's exact name, KIND:KEY@ID", selected, group_id);
   id->add_option("group", identified->group, "KIND:KEY, such as tenant:acme")->required();
@@ -239,8 +291,9 @@ void add_group_commands(CLI::App& app, command& selected) {
       add_command(*group, "remove", "delete a group with all its data", selected, group_remove);
   remove->add_option("group", removed->group, "name of the group")->required();
   remove->footer(
-      "A group of a kind (KIND:KEY) is deleted at once. Any other group must no longer be\n"
-      "registered, and every node must be running. If the removal is interrupted, repeat it.");
+      "A group of a kind (KIND:KEY) is deleted at once, with the permissions that name it. If\n"
+      "that is interrupted, repeat it with the exact name that the error gives. Any other group\n"
+      "must no longer be registered, and every node must be running.");
   add_move_command(*group, selected);
   add_call_commands(*group, selected);
   add_control_commands(*group, selected);

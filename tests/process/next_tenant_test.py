@@ -1,0 +1,239 @@
+"""Nothing that was granted or sent for one tenant applies to a later tenant of that name."""
+
+import concurrent.futures
+import contextlib
+import http.server
+import json
+import re
+import threading
+import unittest
+
+import native_link
+from actor_routes_test import AUTH, request
+from ctl import ctl
+from kinds_test import GROUPS, KindsCase
+from programs import program
+from waiting import wait_until
+
+ACME = "tenant:acme"
+
+
+class PermissionsTest(KindsCase):
+    def secure(self, size=1):
+        self.cluster = self.start(size, AUTH)
+        self.ctl(self.cluster, "user", "first-admin", stdin=b"secret\n")
+        self.root = self.ctl(self.cluster, "login", "nacos", stdin=b"secret\n")
+
+    def admin(self, *arguments, **how):
+        return self.ctl(self.cluster, "--token", self.root, *arguments, **how)
+
+    def service(self, name, resource, actions=("command", "query")):
+        """The token of a new user with these permissions."""
+        self.admin("user", "add", name, stdin=b"secret\n")
+        self.admin("role", "grant", name, name)
+        for action in actions:
+            self.admin("permission", "grant", name, "@group:" + resource, action)
+        return self.ctl(self.cluster, "login", name, stdin=b"secret\n")
+
+    def statuses(self, token, group=ACME, node=None):
+        """Of a query and a command."""
+        return [request(node or self.cluster.nodes[0], method, GROUPS + group + path, body,
+                        {"Authorization": "Bearer " + token}).status
+                for method, path, body in (("GET", "/query", None), ("POST", "/command", "note"))]
+
+    def test_only_permissions_that_name_the_removed_group_end(self):
+        self.secure()
+        early = self.service("early", ACME)
+        for group in (ACME, ACME + "2"):
+            self.admin("group", "create", group)
+        former = self.service("former", ACME, ("command", "query", "w"))
+        kept = {ACME: self.service("all", "tenant:acm*"),
+                ACME + "2": self.service("other", ACME + "2")}
+        self.assertEqual(self.statuses(early) + self.statuses(former), [200] * 4)
+        link = self.enterContext(
+            contextlib.closing(native_link.NativeLink(self.cluster.nodes[0], secret=former)))
+        self.assertEqual(link.ask(native_link.QUERY, ACME).code, native_link.OK)
+
+        exact = self.admin("group", "id", ACME)
+        self.ctl(self.cluster, "--token", former, "group", "remove", ACME)
+        self.admin("group", "create", ACME)
+        self.assertEqual(self.statuses(early) + self.statuses(former), [403] * 4)
+        self.assertEqual(link.ask(native_link.QUERY, ACME).code, native_link.REFUSED)
+        self.ctl(self.cluster, "--token", former, "group", "remove", ACME, code=1)
+        self.assertNotIn("former", self.admin("permission", "list"))
+        for group, token in kept.items():
+            self.assertEqual(self.statuses(token, group), [200, 200], group)
+
+        following = self.service("next", ACME)
+        self.admin("group", "remove", exact, code=1)
+        self.assertEqual(self.statuses(following), [200, 200])
+
+    def test_removing_the_kind_ends_them_but_a_rejected_removal_does_not(self):
+        self.secure()
+        self.admin("group", "create", ACME)
+        former = self.service("former", ACME)
+        node, = self.cluster.nodes
+
+        def remove_kind():
+            return request(node, "DELETE", "/admin/v1/apps/tenant", None,
+                           {"Authorization": "Bearer " + self.root}).status
+
+        def restart_as(name):
+            node.terminate()
+            node.program = program(name)
+            self.cluster.start()
+
+        self.assertEqual(remove_kind(), 422)
+        self.assertEqual(self.statuses(former), [200, 200])
+        restart_as("leases")
+        wait_until(lambda: remove_kind() == 200, "the kind is removed")
+        restart_as("tenants")
+        self.admin("group", "create", ACME)
+        self.assertEqual(self.statuses(former), [403, 403])
+
+    def test_they_are_valid_after_a_restore_into_a_new_cluster(self):
+        self.secure()
+        self.admin("group", "create", ACME)
+        self.assertEqual(self.statuses(self.service("own", ACME)), [200, 200])
+        backup = self.cluster.directory + "/backup"
+        self.admin("backup", backup)
+        self.secure()
+        self.assertIn("Sign in again", self.admin("restore", backup, "--replace", code=4))
+        token = self.ctl(self.cluster, "login", "own", stdin=b"secret\n")
+        self.assertEqual(self.statuses(token), [200, 200])
+
+    def test_a_node_that_knows_the_next_group_but_not_the_revocation_rejects_the_former(self):
+        self.secure(3)
+        first, _, behind = self.cluster.nodes
+        self.admin("group", "create", ACME)
+        former = self.service("former", ACME)
+        self.assertEqual(self.statuses(former, node=behind), [200, 200])
+        leave = json.dumps({"changes": [{"op": "remove", "id": behind.id}]})
+        left = request(first, "POST", GROUPS + "nacos_config/members", leave,
+                       {"Authorization": "Bearer " + self.root})
+        self.assertEqual(left.status, 200, left.body)
+        for action in ("remove", "create"):
+            done = ctl(first.http_address, "--token", self.root, "group", action, ACME)
+            self.assertEqual(done.returncode, 0, done.stderr)
+        wait_until(lambda: self.statuses(self.root, node=behind) == [200, 200],
+                   "the node knows the next group")
+        self.assertEqual(self.statuses(former, node=behind), [503, 503])
+
+
+@contextlib.contextmanager
+def losing_proxy(node, pattern, meanwhile, losses=1):
+    """Yields an address. The node gets every request, but the first responses to those that
+    match `pattern` are lost, and `meanwhile` runs after the first."""
+    lost = []
+
+    class Proxy(http.server.BaseHTTPRequestHandler):
+        def forward(self):
+            answer = request(node, self.command, self.path, None, dict(self.headers))
+            if re.match(pattern, self.requestline) and len(lost) < losses:
+                lost.append(answer)
+                if len(lost) == 1:
+                    meanwhile()
+                return
+            self.send_response_only(answer.status)
+            for name, value in answer.headers.items():
+                self.send_header(name, value)
+            self.end_headers()
+            self.wfile.write(answer.body)
+
+        do_GET = do_PUT = do_DELETE = forward
+
+    with http.server.HTTPServer(("127.0.0.1", 0), Proxy) as server:
+        threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
+        try:
+            yield f"127.0.0.1:{server.server_address[1]}"
+        finally:
+            server.shutdown()
+    assert lost, "no response was lost"
+
+
+class RepeatedChangesTest(KindsCase):
+    def test_one_of_several_sign_ups_gets_the_name_and_can_repeat_its_request(self):
+        nodes = self.start().nodes
+
+        def sign_up(number, node=None):
+            return request(node or nodes[number % 3], "PUT", GROUPS + ACME, None,
+                           {"Idempotency-Key": f"customer-{number}"})
+
+        with concurrent.futures.ThreadPoolExecutor(6) as pool:
+            answers = list(pool.map(sign_up, range(6)))
+        statuses = [answer.status for answer in answers]
+        self.assertEqual(sorted(statuses), [200] + [412] * 5)
+        winner = statuses.index(200)
+        self.assertTrue(answers[winner].json()["created"])
+        self.assertEqual(answers[winner - 1].json()["code"], "duplicate_group")
+        for node in nodes:
+            self.assertEqual(sign_up(winner, node).json(), answers[winner].json())
+
+    def test_conditions_of_a_creation_are_kept_or_rejected(self):
+        cluster = self.start(1)
+        for method, headers, status in (("PUT", {"If-None-Match": '"7"'}, 400),
+                                        ("PUT", {"If-Match": "*"}, 400),
+                                        ("PUT", {"Idempotency-Key": "k" * 257}, 400),
+                                        ("PUT", {"If-None-Match": "*"}, 200),
+                                        ("PUT", {"If-None-Match": "*"}, 412),
+                                        ("DELETE", {"Idempotency-Key": "k"}, 400)):
+            answer = request(cluster.nodes[0], method, GROUPS + ACME, None, headers)
+            self.assertEqual(answer.status, status, headers)
+        self.assertEqual(self.ctl(cluster, "group", "create", ACME), f"group {ACME} already exists")
+        self.assertIn("duplicate_group",
+                      self.ctl(cluster, "group", "create", "--new", ACME, code=1))
+
+    def test_troupectl_finishes_a_sign_up_whose_response_was_lost(self):
+        cluster = self.start(1)
+        with losing_proxy(cluster.nodes[0], "PUT", lambda: None) as address:
+            done = ctl(address, "group", "create", "--new", ACME)
+        self.assertEqual((done.returncode, done.stdout), (0, b"group tenant:acme is ready\n"))
+        with losing_proxy(cluster.nodes[0], "PUT", lambda: None, losses=99) as address:
+            done = ctl(address, "group", "create", "--new", "tenant:b")
+        self.assertEqual(done.returncode, 4)
+        advice = re.search("add (--idempotency-key .*)", done.stderr.decode())[1].split()
+        self.ctl(cluster, "group", "create", "tenant:b", *advice)
+
+    def test_a_removal_whose_response_was_lost_spares_the_next_tenant(self):
+        cluster = self.start(1)
+        for losses, code in ((1, 0), (99, 4)):
+            name, = self.fill(cluster, 1)
+            exact = self.ctl(cluster, "group", "id", name)
+            with losing_proxy(cluster.nodes[0], "DELETE", lambda: self.fill(cluster, 1),
+                              losses) as address:
+                done = ctl(address, "group", "remove", name)
+            self.assertEqual(done.returncode, code, done.stderr)
+            if code != 0:
+                self.assertIn("troupectl group remove " + exact, done.stderr.decode())
+            self.assert_filled(cluster, [name])
+            self.ctl(cluster, "group", "remove", name)
+
+    def test_a_waiting_query_that_troupectl_repeats_does_not_reach_the_next_tenant(self):
+        cluster = self.start(1)
+        name, = self.fill(cluster, 1)
+
+        def replace():
+            self.ctl(cluster, "group", "remove", name)
+            self.fill(cluster, 1)
+
+        with losing_proxy(cluster.nodes[0], "GET /admin/v1/groups/.*after=", replace) as address:
+            done = ctl(f"{address},{cluster.endpoints()}", "group", "query", name, "--after", "1")
+        self.assertEqual((done.returncode, done.stdout), (1, b""), done.stderr)
+
+    def test_a_repeated_removal_waits_for_the_unfinished_one(self):
+        cluster = self.start(5, placed=True)
+        name, = self.fill(cluster, 1)
+        exact = self.ctl(cluster, "group", "id", name)
+        voters = {member["id"] for member in cluster.leader_of(name).group(name)["members"]}
+        absent = [node for node in cluster.nodes if node.id in voters][:2]
+        for node in absent:
+            node.kill()
+        cluster.leader_of("nacos_config")
+        self.ctl(cluster, "group", "id", name)
+        for _ in range(2):
+            self.assertIn(exact, self.ctl(cluster, "group", "remove", name, code=4, timeout="5"))
+        self.assertEqual(self.ctl(cluster, "group", "list", "tenant"), "")
+
+
+if __name__ == "__main__":
+    unittest.main()
