@@ -119,6 +119,8 @@ response server_api::servers(const own_view& own, const naming_parameters&,
   json rows = json::array();
   for (const auto& m : members_of(own, *cluster_.servers)) {
     auto row = m.describe();
+    // Any account may ask, and the names of groups include those of tenants.
+    row["extendInfo"].erase("raftMetaData");
     row["servePort"] = m.port;
     row["key"] = m.address();
     row["site"] = "unknown";
