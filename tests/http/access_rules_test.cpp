@@ -143,17 +143,17 @@ TEST_CASE("a configuration is touched in the namespace that its handler reads", 
   CHECK(configuration("search=blur&dataId=*&group=") == all{"public * config/*"});
 }
 
-TEST_CASE("what is named by ids may lie anywhere", "[access]") {
+TEST_CASE("the handler checks what is named by ids, and the guard a clone's target", "[access]") {
   const std::string mine = "&dataId=d&group=g&tenant=dev&groupName=g&namespaceId=dev";
   const auto touched_by = [&](std::string_view method, std::string_view path,
                               const std::string& query) {
     return touched(touched_configurations, {method, path, query + mine, {}, {}});
   };
-  const all everything{"* * config/*"};
-  CHECK(touched_by("DELETE", "/nacos/v1/cs/configs", "delType=ids&ids=1") == everything);
-  CHECK(touched_by("DELETE", "/nacos/v3/admin/cs/config/batch", "ids=1") == everything);
-  CHECK(touched_by("POST", "/nacos/v1/cs/configs", "clone=YES") == everything);
-  CHECK(touched_by("POST", "/nacos/v3/admin/cs/config/clone", "") == everything);
+  const all target{"dev * config/*"};
+  CHECK(touched_by("DELETE", "/nacos/v1/cs/configs", "delType=ids&ids=1").empty());
+  CHECK(touched_by("DELETE", "/nacos/v3/admin/cs/config/batch", "ids=1").empty());
+  CHECK(touched_by("POST", "/nacos/v1/cs/configs", "clone=YES") == target);
+  CHECK(touched_by("POST", "/nacos/v3/admin/cs/config/clone", "") == target);
 }
 
 TEST_CASE("an archive may hold any configuration of the namespace that it is for", "[access]") {

@@ -32,10 +32,10 @@ std::vector<resource> configurations_of(const request& r, const config_parameter
       return {config_resource(p.is_on("all") ? every : p.tenant())};
     case config_task::list:
     case config_task::import:
+    case config_task::clone:  // its handler checks the originals
       return {config_resource(p.tenant())};
     case config_task::remove_ids:
-    case config_task::clone:
-      return {config_resource(every)};
+      return {};  // its handler checks what the IDs stand for
     case config_task::one:
     case config_task::export_all:
       break;

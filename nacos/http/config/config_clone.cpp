@@ -3,9 +3,11 @@
 #include <optional>
 #include <utility>
 
+#include "http/access/guard.hpp"
 #include "http/wire/json_body.hpp"
 #include "nacos/http/config/batch_publisher.hpp"
 #include "nacos/http/config/config_transfer.hpp"
+#include "nacos/operations/resources.hpp"
 #include "nacos/transfer/config_archive.hpp"
 
 namespace troupe::http {
@@ -98,7 +100,8 @@ batch_publisher::source source_of(config_centre& centre, const exchange_ptr& cal
 
 }  // namespace
 
-void clone_configs(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
+void clone_configs(config_centre& centre, const guard& access, const exchange_ptr& call,
+                   const config_parameters& p) {
   const auto policy = read_same_config(p);
   if (!policy) return call->respond(policy.error());
   const auto wanted = read_copies(call->request().body);
@@ -109,26 +112,30 @@ void clone_configs(config_centre& centre, const exchange_ptr& call, const config
   }
   cfg::list_ids q;
   for (const auto& [id, names] : *wanted) q.ids.push_back(id);
-  centre.require(caller_of(call, p.dialect()), [centre = centre.shared_from_this(), call, p, q,
-                                                wanted = *wanted,
+  centre.require(caller_of(call, p.dialect()), [centre = centre.shared_from_this(), &access, call,
+                                                p, q, wanted = *wanted,
                                                 policy = *policy](const caller& by) {
     centre->ask<cfg::list_reply>(
         by, consistency::local, cfg::encode(q), cfg::decode_list_reply,
-        [centre, call, p, wanted, policy](const cfg::list_reply& found) {
+        [centre, &access, call, p, wanted, policy](const cfg::list_reply& found) {
           std::vector<copied> copies;
+          std::vector<resource> originals;
           for (const auto& i : found.items) {
             auto as = wanted.at(i.id);
             if (trimmed(as.group).empty()) as.group = i.key.config_group;
             if (trimmed(as.data_id).empty()) as.data_id = i.key.data_id;
             copies.push_back({config_key(i.key), std::move(as)});
+            originals.push_back(config_resource(i.key.tenant, i.key.config_group, i.key.data_id));
           }
           if (copies.empty()) {
             return call->respond(transfer_refused(p.dialect(), nothing_selected,
                                                   "none of these configurations exists"));
           }
-          std::make_shared<batch_publisher>(*centre, call, p.dialect(), policy,
-                                            source_of(*centre, call, p, std::move(copies)))
-              ->go_on();
+          const auto publisher = std::make_shared<batch_publisher>(
+              *centre, call, p.dialect(), policy, source_of(*centre, call, p, std::move(copies)));
+          access.permit(
+              call, access_mode::read, [originals] { return originals; },
+              [publisher] { publisher->go_on(); });
         });
   });
 }

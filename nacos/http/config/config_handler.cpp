@@ -38,7 +38,7 @@ std::shared_ptr<config_polls> add_config_routes(router& routes, const view_ptr& 
   limits.listeners_max = options.connections_max - options.connections_max / 10;
   auto polls = config_polls::open(io, parts.configs, limits);
   const auto centre = std::make_shared<config_centre>(view, options, parts.configs, polls);
-  add_config_item_routes(routes, centre);
+  add_config_item_routes(routes, centre, access);
   add_config_history_routes(routes, centre);
   add_config_listener_routes(routes, centre, parts.naming.clients,
                              nodes_other_than(options.node, io, parts), access);

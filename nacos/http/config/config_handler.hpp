@@ -22,7 +22,7 @@ handler config_route(config_centre_ptr centre, config_dialect d, config_handler 
 /// For local reads: catches up and repeats the request instead of responding with a first 404.
 config_handler confirming_not_found(config_handler read);
 
-void add_config_item_routes(router& routes, const config_centre_ptr& centre);
+void add_config_item_routes(router& routes, const config_centre_ptr& centre, const guard& access);
 void add_config_history_routes(router& routes, const config_centre_ptr& centre);
 /// `clients` may be null.
 void add_config_listener_routes(router& routes, const config_centre_ptr& centre,

@@ -1,11 +1,13 @@
 // Publishing, reading, removing and searching configurations: nacos/behaviour#configurations.
 // One is read as it was agreed, lists are read locally (nacos/behaviour#local-reads): every node
 // serves them also while there is no leader.
+#include "http/access/guard.hpp"
 #include "http/dialect/naming_parameters.hpp"
 #include "nacos/http/config/config_bodies.hpp"
 #include "nacos/http/config/config_handler.hpp"
 #include "nacos/http/config/config_task.hpp"
 #include "nacos/http/config/config_transfer.hpp"
+#include "nacos/operations/resources.hpp"
 #include "processors/configuration.hpp"
 
 namespace troupe::http {
@@ -14,16 +16,21 @@ namespace {
 
 namespace cfg = processors::config;
 
+/// For requests with IDs, whose resources the guard cannot tell from the parameters.
+using guarded_handler = void (*)(config_centre&, const guard&, const exchange_ptr&,
+                                 const config_parameters&);
+
 response publication_result(config_dialect d, bool published) {
   return published ? config_answer(d, true)
                    : config_refusal(d, 500, nacos_code::resource_conflict,
                                     std::string(config_digest_differs));
 }
 
-void publish(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
+void publish(config_centre& centre, const guard& access, const exchange_ptr& call,
+             const config_parameters& p) {
   const auto task = task_of(call->request(), p);
   if (task == config_task::import) return import_configs(centre, call, p);
-  if (task == config_task::clone) return clone_configs(centre, call, p);
+  if (task == config_task::clone) return clone_configs(centre, access, call, p);
   const auto d = p.dialect();
   publish_config(centre, caller_of(call, d), read_publication(call->request(), p),
                  [call, d](bool published) { call->respond(publication_result(d, published)); });
@@ -35,13 +42,36 @@ void describe(config_centre& centre, const exchange_ptr& call, const config_para
                   [call, d](bool changed) { call->respond(publication_result(d, changed)); });
 }
 
-void remove_ids(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
-  const auto ids = read_config_ids(p);
-  if (!ids) return call->respond(ids.error());
-  const cfg::remove_ids c{*ids, config_source_of(*call, p.author()), centre.next_stamp()};
+void remove_ids(config_centre& centre, const exchange_ptr& call, const config_parameters& p,
+                const std::vector<std::uint64_t>& ids) {
+  const cfg::remove_ids c{ids, config_source_of(*call, p.author()), centre.next_stamp()};
   const auto done = p.dialect() == config_dialect::v1 ? rest_result_ok(true) : result_ok(true);
   centre.propose(caller_of(call, p.dialect()), cfg::encode(c),
                  [call, done](const cfg::write_reply&) { call->respond(done); });
+}
+
+/// The user must be permitted to write each of these configurations, or the request's namespace if
+/// there are none. An ID that stands for nothing yet is left out, because it was not checked.
+void remove_permitted_ids(config_centre& centre, const guard& access, const exchange_ptr& call,
+                          const config_parameters& p) {
+  const auto ids = read_config_ids(p);
+  if (!ids) return call->respond(ids.error());
+  if (call->user().empty()) return remove_ids(centre, call, p, *ids);
+  centre.ask<cfg::list_reply>(
+      caller_of(call, p.dialect()), consistency::linearizable, cfg::encode(cfg::list_ids{*ids}),
+      cfg::decode_list_reply,
+      [centre = centre.shared_from_this(), &access, call, p](const cfg::list_reply& found) {
+        std::vector<std::uint64_t> existing;
+        std::vector<resource> touched;
+        for (const auto& i : found.items) {
+          existing.push_back(i.id);
+          touched.push_back(config_resource(i.key.tenant, i.key.config_group, i.key.data_id));
+        }
+        if (touched.empty()) touched.push_back(config_resource(p.tenant()));
+        access.permit(
+            call, access_mode::write, [touched] { return touched; },
+            [centre, call, p, existing] { remove_ids(*centre, call, p, existing); });
+      });
 }
 
 void remove_one(config_centre& centre, const exchange_ptr& call, const config_parameters& p,
@@ -53,8 +83,11 @@ void remove_one(config_centre& centre, const exchange_ptr& call, const config_pa
                 [call, done = std::move(done)] { call->respond(done); });
 }
 
-void remove(config_centre& centre, const exchange_ptr& call, const config_parameters& p) {
-  if (task_of(call->request(), p) == config_task::remove_ids) return remove_ids(centre, call, p);
+void remove_requested(config_centre& centre, const guard& access, const exchange_ptr& call,
+                      const config_parameters& p) {
+  if (task_of(call->request(), p) == config_task::remove_ids) {
+    return remove_permitted_ids(centre, access, call, p);
+  }
   const auto d = p.dialect();
   const bool is_beta = p.is_on("beta");
   remove_one(centre, call, p, is_beta,
@@ -239,16 +272,20 @@ void capacity(config_centre&, const exchange_ptr& call, const config_parameters&
 
 }  // namespace
 
-void add_config_item_routes(router& routes, const config_centre_ptr& centre) {
+void add_config_item_routes(router& routes, const config_centre_ptr& centre, const guard& access) {
+  const auto guarded = [&access](guarded_handler handle) -> config_handler {
+    return [&access, handle](config_centre& in, const exchange_ptr& call,
+                             const config_parameters& p) { handle(in, access, call, p); };
+  };
   const std::string v1 = "/nacos/v1/cs/configs";
   const std::string v2 = "/nacos/v2/cs/config";
   const auto add = [&](const char* method, const std::string& path, config_dialect d,
                        config_handler handle) {
     routes.add(method, path, config_route(centre, d, handle));
   };
-  add("POST", v1, config_dialect::v1, publish);
+  add("POST", v1, config_dialect::v1, guarded(publish));
   add("GET", v1, config_dialect::v1, get_v1);
-  add("DELETE", v1, config_dialect::v1, remove);
+  add("DELETE", v1, config_dialect::v1, guarded(remove_requested));
   add("GET", v1 + "/catalog", config_dialect::v1, catalog);
   add("GET", "/nacos/v1/cs/health", config_dialect::v1, health);
   for (const auto* method : {"GET", "POST"}) {
@@ -259,23 +296,23 @@ void add_config_item_routes(router& routes, const config_centre_ptr& centre) {
   }
   // Its parameters and its answer are those of v1.
   add("GET", v2 + "/searchDetail", config_dialect::v1, search);
-  add("POST", v2, config_dialect::v2, publish);
+  add("POST", v2, config_dialect::v2, guarded(publish));
   add("GET", v2, config_dialect::v2, get_v2);
-  add("DELETE", v2, config_dialect::v2, remove);
+  add("DELETE", v2, config_dialect::v2, guarded(remove_requested));
   add("GET", "/nacos/v3/client/cs/config", config_dialect::v3, get_v3);
   const std::string v3 = "/nacos/v3/admin/cs/config";
   const std::tuple<const char*, const char*, config_handler> administration[] = {
       {"GET", "", show_v3},
-      {"POST", "", publish},
-      {"DELETE", "", remove},
+      {"POST", "", guarded(publish)},
+      {"DELETE", "", guarded(remove_requested)},
       {"PUT", "/metadata", describe},
-      {"DELETE", "/batch", remove},
+      {"DELETE", "/batch", guarded(remove_requested)},
       {"GET", "/list", list_v3},
       {"GET", "/beta", confirming_not_found(show_beta)},
       {"DELETE", "/beta", end_beta},
       {"GET", "/export", export_configs},
       {"POST", "/import", import_configs},
-      {"POST", "/clone", clone_configs}};
+      {"POST", "/clone", guarded(clone_configs)}};
   for (const auto& [method, path, handle] : administration) {
     add(method, v3 + path, config_dialect::v3, handle);
   }

@@ -92,9 +92,14 @@ TEST_CASE_METHOD(secured_server, "who may touch one configuration touches no oth
     CHECK(get(list + mine, ann).status == 403);
     CHECK(get(list + mine, as("nacos")).status == 200);
   }
-  const auto by_ids = std::string(configs) + "?delType=ids&ids=1&" + mine;
-  CHECK(send("DELETE", by_ids, ann).status == 403);
+  REQUIRE(form("POST", configs, "tenant=dev&group=g&dataId=other&content=2", as("nacos")).body ==
+          "true");
+  const auto by_ids = std::string(configs) + "?delType=ids&" + mine + "&ids=";
+  CHECK(send("DELETE", by_ids + "1,2", ann).status == 403);
+  CHECK(send("DELETE", by_ids + "3", ann).status == 403);
   CHECK(get(std::string(configs) + "?" + mine, ann).body == "1");
+  CHECK(send("DELETE", by_ids + "1", ann).status == 200);
+  CHECK(get(std::string(configs) + "?" + mine, ann).status == 404);
 }
 
 TEST_CASE_METHOD(secured_server, "every version takes the namespace under both of its names",

@@ -241,8 +241,14 @@ TEST_CASE_METHOD(secured_server, "import needs namespace-wide access, export onl
   CHECK(import("ann", "namespace=dev") == 200);
   CHECK(get(v1 + "?export=true&tenant=dev&group=g", as("ben")).status == 200);
   CHECK(get(v1 + "?export=true&tenant=dev", as("ben")).status == 403);
-  CHECK(server.send("POST", v1 + "?clone=true&tenant=dev", R"([{"cfgId":1}])", as("ann")).status ==
-        403);
+  const auto clone = [&](const std::string& who, const std::string& tenant) {
+    const auto* const copies = R"([{"cfgId":1,"dataId":"b"}])";
+    return server.send("POST", v1 + "?clone=true&tenant=" + tenant, copies, as(who)).status;
+  };
+  add_user("eve", "tester", "test:*:*", "rw");
+  CHECK(clone("ann", "dev") == 200);
+  CHECK(clone("ann", "test") == 403);
+  CHECK(clone("eve", "test") == 403);
 }
 
 }  // namespace config_archives_test
