@@ -216,7 +216,8 @@ std::optional<std::string> token_signer::sign(const token_claims& claims,
 }
 
 raft::expected<token_claims, token_fault> token_signer::read(const std::string& token,
-                                                             std::uint64_t now_s) const {
+                                                             std::uint64_t now_s,
+                                                             std::uint64_t* expiry_s) const {
   auto known = verified_->by_text.find(token);
   if (!known) {
     auto checked = verify_token(token, key_.bytes());
@@ -225,6 +226,7 @@ raft::expected<token_claims, token_fault> token_signer::read(const std::string& 
     verified_->by_text.put(token, known, known->claims.user.capacity());
   }
   if (known->expiry_s <= now_s) return raft::unexpected(token_fault::expired);
+  if (expiry_s != nullptr) *expiry_s = known->expiry_s;
   return known->claims;
 }
 

@@ -51,8 +51,9 @@ class token_signer {
   /// Nothing when the user's name is no UTF-8, which JSON cannot hold.
   [[nodiscard]] std::optional<std::string> sign(const token_claims& claims,
                                                 std::uint64_t now_s) const;
-  [[nodiscard]] raft::expected<token_claims, token_fault> read(const std::string& token,
-                                                               std::uint64_t now_s) const;
+  /// Sets `expiry_s` for a valid token, unless it is null.
+  [[nodiscard]] raft::expected<token_claims, token_fault> read(
+      const std::string& token, std::uint64_t now_s, std::uint64_t* expiry_s = nullptr) const;
   [[nodiscard]] std::chrono::seconds lifetime() const { return lifetime_; }
 
  private:

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "actors/system_clock.hpp"
 #include "codec/catalog.hpp"
 #include "codec/group_name.hpp"
 #include "durable/app_definition.hpp"
@@ -11,8 +12,8 @@
 #include "durable/encoding/start_signal.hpp"
 #include "durable/protocol.hpp"
 #include "groups/requests/shard_names.hpp"
-#include "http/access/service_token.hpp"
 #include "processors/configuration/narrow_actions.hpp"
+#include "processors/fixed_width.hpp"
 
 namespace troupe::http {
 
@@ -22,6 +23,29 @@ namespace {
 error told(const denial& why) {
   const bool may_retry = why.status != 403;
   return {may_retry ? error_code::overloaded : error_code::refused, why.text, {}};
+}
+
+/// The client's router repeats the request; see group_permissions.hpp.
+error group_not_confirmed() {
+  return {error_code::no_leader, accounts_not_current().text, {}};
+}
+
+/// The user, NUL, the revision, the expiry and the hash of the service token, if there is one.
+std::string client_name_of(const credential& checked) {
+  auto name = checked.user + '\0';
+  processors::append_fixed(name, checked.revision);
+  processors::append_fixed(name, checked.expiry_s);
+  return name + checked.service_token;
+}
+
+/// `rest` follows the NUL. Empty unless the credential has ended.
+std::string_view why_client_ended(const account_table& accounts, std::string_view user,
+                                  std::string_view rest) {
+  using processors::fixed_bytes;
+  const credential checked{std::string(user), processors::read_fixed(rest),
+                           processors::read_fixed(rest.substr(fixed_bytes)),
+                           std::string(rest.substr(2 * fixed_bytes))};
+  return checked.why_ended(accounts, checked.expiry_s == 0 ? 0 : system_now_ms());
 }
 
 bool may_connect(const account_table& accounts, const std::string& user) {
@@ -43,7 +67,9 @@ error check_catalog_access(const account_table& accounts, std::string_view user,
   const bool finds = asked->action == codec::catalog_action::find;
   const auto touched =
       finds ? resource_to_use(asked->name, false) : resource_of_groups(asked->name);
-  if (accounts.permits(user, touched, reads ? access_mode::read : access_mode::write)) return {};
+  const auto how = reads ? access_mode::read : access_mode::write;
+  if (accounts.permits(user, touched, how)) return {};
+  if (accounts.may_soon_permit(user, touched, how)) return group_not_confirmed();
   const auto shown = touched.name.empty() ? "KIND:KEY" : touched.group + ':' + touched.name;
   return {error_code::refused,
           std::string("authorization failed: this needs the permission ") + (reads ? "r" : "w") +
@@ -96,13 +122,6 @@ std::optional<actor_use> actor_requested_by(const codec::request& r) {
   return std::nullopt;
 }
 
-/// A state may have fields that its queries withhold, so r shows only those of indexed types.
-bool lists_hidden_states(const actor_use& use, const durable::schema& active) {
-  if (use.action != processors::auth::action_states) return false;
-  const auto type = active.actors.find(use.actor.type);
-  return type == active.actors.end() || type->second.indexes.empty();
-}
-
 }  // namespace
 
 error check_client_request(
@@ -110,9 +129,11 @@ error check_client_request(
     const std::function<std::shared_ptr<const durable::schema>(const std::string&)>& schema_of,
     const std::function<bool(const std::string&)>& is_kind) {
   const auto user = std::string_view(client).substr(0, client.find('\0'));
-  if (user.size() < client.size() &&
-      !accounts.owner_of_token(std::string_view(client).substr(user.size() + 1))) {
-    return {error_code::refused, "the service token was revoked, or has ended in a restore", {}};
+  if (user.size() < client.size()) {
+    const auto rest = std::string_view(client).substr(user.size() + 1);
+    if (const auto why = why_client_ended(accounts, user, rest); !why.empty()) {
+      return {error_code::refused, std::string(why), {}};
+    }
   }
   if (accounts.is_administrator(user)) return {};
   if (r.group == codec::catalog_name) return check_catalog_access(accounts, user, r);
@@ -122,6 +143,7 @@ error check_client_request(
     const bool is_permitted = accounts.permits(user, *used, access_mode::narrow);
     if (is_kind && is_kind(used->group)) {
       if (is_permitted) return {};
+      if (accounts.may_soon_permit(user, *used, access_mode::narrow)) return group_not_confirmed();
       return {error_code::refused,
               "authorization failed: this needs the permission " + used->action +
                   " on @group:" + used->group + ':' + used->name,
@@ -152,41 +174,41 @@ error check_client_request(
   for (const auto* const action : {&use->action, &use->second_action}) {
     if (action->empty()) continue;
     touched.action = action->substr(0, durable::key_bytes_max);
-    if (accounts.permits(user, touched, writes ? access_mode::write : access_mode::read)) continue;
+    // A state may have fields that its queries withhold, so r does not include it.
+    const bool is_narrow = *action == processors::auth::action_states;
+    const auto broad = writes ? access_mode::write : access_mode::read;
+    if (accounts.permits(user, touched, is_narrow ? access_mode::narrow : broad)) continue;
+    if (is_narrow) {
+      return {error_code::refused,
+              "authorization failed: this needs the permission states on @actor:" + touched.group +
+                  ':' + touched.name,
+              {}};
+    }
     return {error_code::refused,
             std::string("authorization failed: this needs the permission ") + (writes ? "w" : "r") +
                 " on @actor:" + touched.group + ':' + touched.name + ", or " + touched.action,
             {}};
   }
   // Any other group would take the bytes for a request of its own.
-  const auto active = schema_of(app);
-  if (!active) {
+  if (!schema_of(app)) {
     return {error_code::unknown_group, "this node has no app '" + app + "'", {}};
   }
-  if (!lists_hidden_states(*use, *active) || accounts.permits(user, touched, access_mode::narrow)) {
-    return {};
-  }
-  return {error_code::refused,
-          "authorization failed: listing the states of a type without indexes needs the permission "
-          "states",
-          {}};
+  return {};
 }
 
 actors::client_check check_client_account(std::shared_ptr<authenticator> who) {
   return [who = std::move(who)](const codec::credentials& said, const std::string& address,
                                 std::function<void(error)> done) {
-    const bool is_service = said.user.empty() && is_service_token(said.secret);
-    auto judge = [who, token = is_service ? '\0' + hash_of_secret(said.secret) : std::string(),
-                  has_password = !said.user.empty(),
+    auto judge = [who, has_password = !said.user.empty(),
                   done = std::move(done)](const authenticator::user_or_denial& user) {
       // Nacos clients expect "user not found!" for both.
       if (!user && has_password && user.error().status == 403) {
         return done(told(denial{403, "the user name or the password is wrong"}));
       }
       if (!user) return done(told(user.error()));
-      const error welcome{error_code::ok, *user + token, {}};
-      if (may_connect(who->accounts(), *user)) return done(welcome);
-      who->when_current([who, done, name = *user](bool is_current) {
+      const error welcome{error_code::ok, client_name_of(*user), {}};
+      if (may_connect(who->accounts(), user->user)) return done(welcome);
+      who->when_current([who, done, name = user->user](bool is_current) {
         // The credentials may have ended in the update that grants the permission.
         const bool must_repeat = !is_current || may_connect(who->accounts(), name);
         done(told(must_repeat ? accounts_not_current() : denial{403, "authorization failed!"}));

@@ -17,13 +17,13 @@ namespace troupe::http {
 
 /// Admits administrators, and users with a permission for actors or groups. The node must also use
 /// check_client_request(). On success the message names the client: the user, and after a NUL the
-/// hash of its service token, if it has one.
+/// rest of its credential.
 actors::client_check check_client_account(std::shared_ptr<authenticator> who);
 
 /// An administrator may send anything. Other users may only call, query, watch and list the actors
-/// that their permissions cover, list the states only of types with indexes, and create, remove,
-/// list and use the groups that their permissions cover. A client whose service token has ended may
-/// do nothing. Errors: refused; unknown_group if the node knows no such app or kind.
+/// that their permissions cover, and create, remove, list and use the groups that those cover. A
+/// client whose credential has ended may do nothing. Errors: refused; unknown_group if the node
+/// knows no such app or kind; no_leader while a permission for a group is not confirmed yet.
 [[nodiscard]] error check_client_request(
     const account_table& accounts, const std::string& client, const codec::request& r,
     const std::function<std::shared_ptr<const durable::schema>(const std::string&)>& schema_of,

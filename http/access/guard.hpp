@@ -28,8 +28,9 @@ class guard {
   /// The same for a request whose resources the caller knows.
   void permit(const exchange_ptr& call, access_mode how,
               std::function<std::vector<resource>()> touched, std::function<void()> pass) const;
-  /// For a request that was admitted as signed in, once its real need is known. That must not
-  /// depend on the form. Responds with a refusal and returns false if the user lacks it.
+  /// For a request that was admitted earlier, once its real need is known or after a wait. That
+  /// must not depend on the form. Responds with a refusal and returns false if the user lacks it,
+  /// or if the user's credential has ended.
   [[nodiscard]] bool confirm(const exchange_ptr& call, const access_need& need) const;
   /// For a route that states its own requirement. Also rejects writes from foreign pages.
   [[nodiscard]] gate gate_for(access_class what) const;

@@ -10,6 +10,7 @@
 #include "durable/workers/exchange_json.hpp"
 #include "durable/workers/table_json.hpp"
 #include "durable/workflow/live_schema.hpp"
+#include "http/access/guard.hpp"
 #include "http/actors/app_request.hpp"
 
 namespace troupe::http {
@@ -38,6 +39,8 @@ std::vector<resource> served_app(const request& r, const form_ptr& /*form*/) {
            .is_worker = true}};
 }
 
+constexpr access_need worker_need{access_class::permitted, access_mode::write, served_app};
+
 // ---- registration ------------------------------------------------------------------------------
 
 /// The registration is null if it cannot be parsed.
@@ -49,6 +52,7 @@ struct worker_apps {
   app_source apps;
   app_registrar registrar;
   app_remover remover;
+  const guard* door;
 
   /// `known_as` is the name of the registration if the worker has sent it to another node.
   void enroll(const std::string& name, std::string_view body, durable::applicant from,
@@ -184,15 +188,13 @@ struct worker_call {
   }
 
   /// Returns the turns, which would otherwise count as lost.
-  void reject(const durable::exchange_reply& reply) const {
+  void give_back(const durable::exchange_reply& reply) const {
     std::vector<durable::worker_results> back;
     back.reserve(reply.turns.size());
     for (const auto& one : reply.turns) {
       back.push_back({one.node, one.is_query(), {one.basis, one.lease}});
     }
-    finish(std::move(back));
-    call->respond(answer_of(
-        {troupe::error_code::overloaded, "too many large responses are in progress", {}}));
+    if (!back.empty()) finish(std::move(back));
   }
 };
 
@@ -252,7 +254,8 @@ void watch_connection(exchange& call, durable::worker_host& host, const std::str
 }
 
 /// On the connection's strand.
-void begin_exchange(const exchange_ptr& call, const app_ptr& app, durable::parsed_exchange parsed) {
+void begin_exchange(const exchange_ptr& call, const app_ptr& app, const guard& door,
+                    durable::parsed_exchange parsed) {
   const auto host = app->workers();
   auto& request = parsed.request;
   if (!parsed.problems.empty()) request.wait_ms = 0;
@@ -274,13 +277,20 @@ void begin_exchange(const exchange_ptr& call, const app_ptr& app, durable::parse
                                                       std::move(parsed.problems),
                                                       fidelity_of(call->request())});
   const bool may_wait = request.capacity != 0 || request.wants_own_runs;
-  auto abandon = host->exchange(std::move(request), [current](auto reply) {
+  auto abandon = host->exchange(std::move(request), [current, &door](auto reply) {
     if (!reply) return current->call->respond(answer_of(reply.error()));
     const auto sent = std::make_shared<const durable::exchange_reply>(*std::move(reply));
-    const auto work = [current, sent] { current->respond(*sent); };
+    const auto work = [current, sent, &door] {
+      // The worker's credential or permission may have ended during the wait.
+      door.confirm(current->call, worker_need) ? current->respond(*sent)
+                                               : current->give_back(*sent);
+    };
     auto* const aside = dynamic_cast<answers_aside*>(current->call.get());
     if (aside == nullptr || is_small(*sent)) return current->call->post(work);
-    if (!aside->try_post_aside(work)) current->reject(*sent);
+    if (aside->try_post_aside(work)) return;
+    current->give_back(*sent);
+    current->call->respond(answer_of(
+        {troupe::error_code::overloaded, "too many large responses are in progress", {}}));
   });
   if (may_wait) call->on_disconnect(std::move(abandon));
 }
@@ -329,9 +339,9 @@ void exchange_turns(const exchange_ptr& call, const std::string& name, const wor
       return fetch_registration(call, name, on, host, parsed->registration, parsed->request.worker,
                                 exchange_turns);
     }
-    if (is_inline) return begin_exchange(call, app, *std::move(parsed));
-    call->post([call, app, large = *std::move(parsed)]() mutable {
-      begin_exchange(call, app, std::move(large));
+    if (is_inline) return begin_exchange(call, app, *on->door, *std::move(parsed));
+    call->post([call, app, on, large = *std::move(parsed)]() mutable {
+      begin_exchange(call, app, *on->door, std::move(large));
     });
   };
   is_inline ? work() : post_aside(call, work);
@@ -379,8 +389,9 @@ void read_rows(const exchange_ptr& call, const std::string& name, const worker_a
 extension workers_extension(const app_source& apps, const app_registrar& registrar,
                             const app_remover& remover) {
   extension added;
-  const auto on = std::make_shared<const worker_apps>(worker_apps{apps, registrar, remover});
-  added.add_routes = [on](router& routes, const guard& /*door*/) {
+  added.add_routes = [apps, registrar, remover](router& routes, const guard& door) {
+    const auto on =
+        std::make_shared<const worker_apps>(worker_apps{apps, registrar, remover, &door});
     routes.add("PUT", "/workers/v1/{app}", [on](const exchange_ptr& call, const std::string& name) {
       post_aside(call, [=] { register_worker(call, name, on); });
     });
@@ -397,7 +408,7 @@ extension workers_extension(const app_source& apps, const app_registrar& registr
     if (!r.path.starts_with(workers_prefix) || r.path.find('%') != std::string_view::npos) {
       return std::nullopt;
     }
-    return access_need{access_class::permitted, access_mode::write, served_app};
+    return worker_need;
   };
   return added;
 }

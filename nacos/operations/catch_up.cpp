@@ -53,6 +53,7 @@ class intercepted_exchange final : public exchange, public answers_aside {
   intercepted_exchange(exchange_ptr of, std::function<void(response)> intercept)
       : of_(std::move(of)), intercept_(std::move(intercept)) {
     set_user(of_->user());
+    set_signed_in(of_->signed_in());
   }
 
   [[nodiscard]] const http::request& request() const override { return of_->request(); }

@@ -4,34 +4,28 @@
 // Thread-safe and immutable.
 #pragma once
 
-#include <cstdint>
 #include <memory>
-#include <optional>
 #include <string>
 
-#include "http/access/account_table.hpp"
+#include "http/access/credential.hpp"
 
 namespace troupe::http {
 
 class read_grant {
  public:
-  /// For a user who has just been authenticated. `service_token` is from service_token_in().
-  read_grant(std::shared_ptr<const account_table> accounts, std::string user,
-             std::string service_token = {});
+  /// `checked` is from exchange::signed_in(). If it is null, nothing is granted.
+  read_grant(std::shared_ptr<const account_table> accounts,
+             const std::shared_ptr<const credential>& checked);
 
-  [[nodiscard]] const std::string& user() const { return user_; }
-  /// False once the service token is revoked. Without one, false once the user is deleted or has
-  /// another password.
-  [[nodiscard]] bool is_valid() const;
+  [[nodiscard]] const std::string& user() const { return credential_.user; }
+  /// It outlasts the token's lifetime, because a Nacos client that only receives pushes does not
+  /// send its renewed token.
+  [[nodiscard]] bool is_valid() const { return !credential_.is_revoked(*accounts_); }
   [[nodiscard]] bool covers(const resource& what) const;
 
  private:
-  [[nodiscard]] std::optional<std::uint64_t> current_revision() const;
-
   std::shared_ptr<const account_table> accounts_;
-  std::string user_;
-  std::string service_token_;
-  std::optional<std::uint64_t> revision_;
+  credential credential_;
 };
 
 }  // namespace troupe::http

@@ -27,7 +27,8 @@ TEST_CASE_METHOD(secured_server, "only administrators and users of actors may co
     check({user, secret}, "127.0.2.7", [&](error e) { answer.set_value(std::move(e)); });
     const auto e = answer.get_future().get();
     CHECK((e.code == error_code::ok || e.code == error_code::refused));
-    return e.code == error_code::ok ? "welcome " + e.message : e.message;
+    return e.code == error_code::ok ? "welcome " + e.message.substr(0, e.message.find('\0'))
+                                    : e.message;
   };
   CHECK(told("nacos", "secret") == "welcome nacos");
   CHECK(told("", admin_token()) == "welcome nacos");
@@ -76,7 +77,7 @@ TEST_CASE_METHOD(secured_server, "a native user may send only permitted actor re
   const auto with_states = encode(durable::actors_query{"order", "", 9, "a", {}, true});
   CHECK(allowed(kind::query, "shop", with_states) == "nacos;");
   indexes = {"phase"};
-  CHECK(allowed(kind::query, "shop", with_states) == "nacos;bob;");
+  CHECK(allowed(kind::query, "shop", with_states) == "nacos;");
   CHECK(allowed(kind::propose, "shop:3", call) == "nacos;eve;");
   CHECK(allowed(kind::query, "shop:3", query) == "nacos;bob;");
   CHECK(allowed(kind::propose, "shop:directory", call) == "nacos;");

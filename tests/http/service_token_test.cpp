@@ -101,7 +101,7 @@ TEST_CASE_METHOD(with_tokens, "a revocation ends native connections and pushes",
   const auto request = [&] {
     return http::check_client_request(*accounts, admitted.message, shard_count, nullptr).code;
   };
-  const http::read_grant grant(accounts, "shop", http::hash_of_secret(token));
+  const http::read_grant grant(accounts, std::make_shared<http::credential>(*who->by_token(token)));
   CHECK(request() == error_code::ok);
   CHECK(grant.is_valid());
   REQUIRE(tokens("DELETE", "user=shop&name=one").status == 200);
@@ -156,7 +156,7 @@ TEST_CASE_METHOD(with_tokens, "a token that the node is about to apply is accept
   who.confirm_with(std::make_shared<http::account_barrier>());
   who.barrier()->read_from(server.cluster);
   std::promise<std::string> user;
-  who.by_token(token, [&](const auto& found) { user.set_value(found ? *found : ""); });
+  who.by_token(token, [&](const auto& found) { user.set_value(found ? found->user : ""); });
   server.cluster->release();
   CHECK(user.get_future().get() == "shop");
   CHECK(added.get());

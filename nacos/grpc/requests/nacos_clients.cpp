@@ -360,8 +360,7 @@ void nacos_clients::inside::perform(const request_kind_ptr& kind, const client_l
       call, kind->mode,
       [call, kind] { return kind->touched != nullptr ? kind->touched(*call) : resources(); },
       [call, kind, guard = guard_, accounts = accounts_] {
-        call->who()->note_user(
-            {accounts, call->user(), http::service_token_in(call->request(), call->form())});
+        call->who()->note_user({accounts, call->signed_in()});
         kind->handle(call);
       });
 }

@@ -29,6 +29,7 @@ form_ptr translated(const form_ptr& sent, const translation& how) {
 translated_exchange::translated_exchange(exchange_ptr of, const translation& how)
     : of_(std::move(of)), how_(how), form_(translated(of_->form(), how)) {
   set_user(of_->user());
+  set_signed_in(of_->signed_in());
 }
 
 void translated_exchange::respond(response answer) {

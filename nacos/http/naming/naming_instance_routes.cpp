@@ -178,7 +178,7 @@ naming_read<std::vector<std::string>> clusters_of(const naming_parameters& p,
 std::shared_ptr<const naming::read_check> read_check_for(
     const std::shared_ptr<const account_table>& accounts, const exchange_ptr& call) {
   if (call->user().empty()) return nullptr;
-  const read_grant grant(accounts, call->user(), service_token_in(call->request(), call->form()));
+  const read_grant grant(accounts, call->signed_in());
   return std::make_shared<const naming::read_check>([grant](const naming::service_key& key) {
     return grant.covers(service_resource(key.namespace_id, key.service_group, key.name));
   });
