@@ -241,6 +241,7 @@ raft::expected<restore_steps::progress, error> placed_restore::advance(restore_p
     share.allows_failures = plan.allows_failures;
     share.hold = plan.hold;
     share.origin = plan.origin;
+    share.replaces_accounts = plan.replaces_accounts;
     for (const auto& group : groups) {
       if (const auto found = plan.ids.find(group); found != plan.ids.end()) {
         share.ids.insert(*found);
@@ -263,6 +264,7 @@ raft::expected<restore_steps::progress, error> placed_restore::advance(restore_p
     plan.groups.insert(plan.groups.end(), share.groups.begin(), share.groups.end());
     plan.failed.merge(share.failed);
     plan.warned.merge(share.warned);
+    if (!share.with_kept_accounts.empty()) plan.with_kept_accounts = share.with_kept_accounts;
   }
   out.is_done = true;
   return out;
@@ -318,6 +320,7 @@ error placed_restore::send(raft::node_id to, const wanted_restore& share,
                   {"ids", std::move(ids)},
                   {"hold", share.hold},
                   {"origin", share.origin},
+                  {"accounts", share.replaces_accounts},
                   {"allows_failures", share.allows_failures}});
   std::uint64_t offset = 0;
   std::string unsent;
@@ -411,6 +414,7 @@ call_result placed_restore::answer(const call_message& request) {
     share.allows_failures = fields.value("allows_failures", false);
     share.hold = fields.value("hold", std::uint64_t{0});
     share.origin = fields.value("origin", "");
+    share.replaces_accounts = fields.value("accounts", false);
     for (const auto& [name, id] : fields.value("ids", std::map<std::string, std::uint64_t>{})) {
       share.ids.emplace(name, id);
     }

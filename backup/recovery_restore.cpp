@@ -94,6 +94,8 @@ raft::expected<wanted_restore, error> wanted_from(const std::string& file,
     }
   }
   if (options.only.empty()) wanted.optional = head->unregistered;
+  wanted.replaces_accounts = options.accounts;
+  if (options.accounts) identity = codec::checksum64(std::to_string(identity), "accounts");
   wanted.backup = std::to_string(identity);
   return wanted;
 }

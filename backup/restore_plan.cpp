@@ -272,6 +272,8 @@ std::string encode_plan(const restore_plan& plan) {
   if (!plan.kept.empty()) all["kept"] = plan.kept;
   if (!plan.finished.empty()) all["finished"] = plan.finished;
   if (plan.has_records) all["has_records"] = true;
+  if (plan.replaces_accounts) all["replaces_accounts"] = true;
+  if (!plan.with_kept_accounts.empty()) all["with_kept_accounts"] = plan.with_kept_accounts;
   if (!plan.failed.empty()) all["failed"] = plan.failed;
   if (!plan.warned.empty()) all["warned"] = plan.warned;
   if (!plan.earlier.empty()) all["earlier"] = encode_groups(plan.earlier);
@@ -304,6 +306,8 @@ raft::expected<restore_plan, std::string> decode_plan(std::string_view record) {
     plan.kept = read.value("kept", plan.kept);
     plan.finished = read.value("finished", plan.finished);
     plan.has_records = read.value("has_records", false);
+    plan.replaces_accounts = read.value("replaces_accounts", false);
+    plan.with_kept_accounts = read.value("with_kept_accounts", "");
     plan.failed = read.value("failed", plan.failed);
     plan.warned = read.value("warned", plan.warned);
     plan.earlier = decode_groups(read.value("earlier", nlohmann::json::array()));

@@ -69,6 +69,10 @@ struct restore_plan {
   /// The apps that an earlier attempt has restored completely. They may run, and are not marked.
   std::set<std::string> finished{};
   bool has_records = false;  ///< each restored state gets a restore_record
+  /// The backup's accounts replace the cluster's even if those are newer.
+  bool replaces_accounts = false;
+  /// The restored group that has kept newer accounts, and so does not have the backup's hash.
+  std::string with_kept_accounts{};
 
   // The rest concerns mainly the groups of kinds. If another group fails, so does the restore.
   bool allows_failures = false;                 ///< the client reports them

@@ -11,6 +11,7 @@
 #include "backup/restored_data.hpp"
 #include "backup/restored_state.hpp"
 #include "cluster/directory/cluster_directory.hpp"
+#include "groups/member/command_pause.hpp"
 #include "node/node_internals.hpp"
 
 namespace troupe::groups {
@@ -104,6 +105,10 @@ void restore_steps::finish(restored_group wanted, raft::group_id id) {
       return;
     }
     wanted.at = record->at;
+  }
+  if (const auto kept = has_kept_accounts(states_, id); kept && *kept) {
+    actors::log_info("restoring a backup: the accounts are newer than the backup's, and are kept");
+    plan_.with_kept_accounts = wanted.name;
   }
   restored_.push_back(std::move(wanted));
 }
@@ -242,6 +247,23 @@ raft::expected<raft::log_index, std::string> restore_steps::still_empty_at(
   return later != nullptr ? std::max(later->core.applied, now.core.applied) : now.core.applied;
 }
 
+raft::expected<codec::backup_group, std::string> restore_steps::go_to_saved(const std::string& name,
+                                                                            raft::group_id id,
+                                                                            wanted_state& state) {
+  auto saved = backup_.go_to(name);
+  if (!saved || !persistence::dependent_keys_of(id)) return saved;
+  auto rows = read_dependent_rows(id, backup_.reader());
+  if (!rows) return raft::unexpected(rows.error());
+  state.dependent = {*std::move(rows), saved->index};
+  state.replaces_accounts = plan_.replaces_accounts;
+  state.applied = [this, id] {
+    const auto statuses = local_statuses(node_, {id});
+    const auto* const now = placement::lookup(statuses, id);
+    return now != nullptr ? now->core.applied : raft::log_index{};
+  };
+  return backup_.go_to(name);
+}
+
 /// This node is the only voter, so its log is the group's. If the replica has applied all of it
 /// and has no data, there is no acknowledged write to lose. The replica itself makes sure that the
 /// log has not grown since: that also covers a group which is not closed, because it has no other
@@ -267,17 +289,25 @@ std::weak_ptr<const void> restore_steps::take_state(restored_group& wanted,
       return now.core.applied;
     };
   }
-  const auto saved = backup_.go_to(wanted.name);
+  const auto saved = go_to_saved(wanted.name, now.id, state);
   if (!saved) {
     log_failure(wanted.name, saved.error());
     return {};
   }
   state.saved_term = saved->term;
   state.level_min = backup_.level();
+  // Any write would make the replica reject a state with accounts.
+  const bool pauses = state.applied && plan_.origin.empty();
+  const command_pause paused(pauses ? node_.inside().groups->find(now.id) : nullptr);
   const auto taken = install_state(states_, now, state, backup_.reader(), is_stopped_);
-  if (taken) return *taken;
-  log_failure(wanted.name, taken.error());
-  return {};
+  if (!taken) {
+    log_failure(wanted.name, taken.error());
+    return {};
+  }
+  while (pauses && !taken->expired() && !is_stopped_()) {
+    std::this_thread::sleep_for(std::chrono::milliseconds{2});
+  }
+  return *taken;
 }
 
 std::weak_ptr<const void> restore_steps::begin(restore_step step, restored_group& wanted,

@@ -16,6 +16,7 @@
 
 #include "backup/backup_file.hpp"
 #include "backup/restore_plan.hpp"
+#include "backup/restored_state.hpp"
 #include "backup/state_copies.hpp"
 
 namespace troupe::groups {
@@ -70,6 +71,10 @@ class restore_steps {
                                   const group_status& now, const codec::membership_request& back);
   /// If the group must keep its state, this changes `wanted.at` so that its voters come back next.
   std::weak_ptr<const void> take_state(restored_group& wanted, const group_status& now);
+  /// Moves the reader to the group's records. If it has accounts, it first reads them into `state`.
+  raft::expected<codec::backup_group, std::string> go_to_saved(const std::string& name,
+                                                               raft::group_id id,
+                                                               wanted_state& state);
   /// Checks the group's data a last time. Returns the index that the replica had applied before.
   raft::expected<raft::log_index, std::string> still_empty_at(const group_status& now);
   void log_failure(const std::string& group, const std::string& why);

@@ -54,26 +54,21 @@ bool sorts_before(const codec::backup_record& one, const codec::backup_record& o
   return std::pair(one.space, one.key) < std::pair(other.space, other.key);
 }
 
-bool is_row_of(const codec::backup_record& r, std::string_view prefix) {
-  return is_in_space(r, persistence::state_space::data) && r.key.starts_with(prefix);
+bool is_dependent(const codec::backup_record& r,
+                  const std::optional<persistence::dependent_keys>& keys) {
+  const auto is_start = [&r](const std::string& prefix) { return r.key.starts_with(prefix); };
+  return keys && is_in_space(r, persistence::state_space::data) &&
+         (is_start(keys->prefix) || std::ranges::any_of(keys->data_prefixes, is_start));
 }
-
-/// Collects the input for revising a group's dependent keys.
-struct dependent_rows {
-  persistence::dependent_keys keys;
-  raft::log_index restored;
-  persistence::rows_by_key before{};
-  persistence::rows_by_key saved{};
-};
 
 /// The group's cluster records, except for those that go into `dependent`.
 raft::expected<std::vector<kept_record>, std::string> cluster_records_of(
-    const state_copies& states, raft::group_id group, std::optional<dependent_rows>& dependent) {
+    const state_copies& states, raft::group_id group, persistence::rows_by_key& dependent) {
+  const auto keys = persistence::dependent_keys_of(group);
   std::vector<kept_record> kept;
   const auto has_state = visit_local_records(states, group, [&](const codec::backup_record& r) {
-    if (dependent &&
-        (is_row_of(r, dependent->keys.prefix) || is_row_of(r, dependent->keys.data_prefix))) {
-      dependent->before.emplace(r.key, r.value);
+    if (is_dependent(r, keys)) {
+      dependent.emplace(r.key, r.value);
     } else if (persistence::tells_of_cluster(group, r)) {
       kept.push_back({r.space, std::string(r.key), std::string(r.value)});
     }
@@ -81,6 +76,24 @@ raft::expected<std::vector<kept_record>, std::string> cluster_records_of(
   });
   if (has_state && *has_state) return kept;
   return raft::unexpected(has_state ? "it has applied nothing yet" : has_state.error().message);
+}
+
+/// Reads no other rows, so that it is quick. False also if they cannot be read.
+bool still_has_rows(const state_copies& states, raft::group_id group,
+                    const persistence::dependent_keys& keys, const persistence::rows_by_key& rows) {
+  const auto state = states.pin(group);
+  if (!state || !state->records) return false;
+  auto prefixes = keys.data_prefixes;
+  prefixes.push_back(keys.prefix);
+  persistence::rows_by_key found;
+  for (const auto& prefix : prefixes) {
+    state->records->scan(static_cast<char>(persistence::state_space::data) + prefix, {},
+                         [&found](std::string_view key, std::string_view value) {
+                           found.emplace(key.substr(1), value);
+                           return true;
+                         });
+  }
+  return state->records->read_status().ok() && found == rows;
 }
 
 codec::group_level level_in(const std::vector<kept_record>& kept) {
@@ -112,42 +125,33 @@ status verify_prepared(const std::string& path, const codec::content_sum& saved)
 /// Merges the backup's records with the cluster's own, in key order.
 class mixed_snapshot {
  public:
-  mixed_snapshot(persistence::snapshot_maker& to, std::vector<kept_record> kept,
-                 std::optional<dependent_rows> dependent)
-      : to_(to), kept_(std::move(kept)), dependent_(std::move(dependent)) {}
+  mixed_snapshot(persistence::snapshot_maker& to, raft::group_id group,
+                 std::vector<kept_record> kept)
+      : to_(to), group_(group), kept_(std::move(kept)) {
+    std::ranges::sort(kept_, sorts_before, &kept_record::view);
+  }
 
   void put(const codec::backup_record& r) {
-    if (dependent_ && is_row_of(r, dependent_->keys.data_prefix)) {
-      dependent_->saved.emplace(r.key, r.value);
-    } else if (dependent_ && !sorts_before(r, {data_space, dependent_->keys.prefix, {}})) {
-      revise();
-    }
     for (; next_ < kept_.size() && sorts_before(kept_[next_].view(), r); ++next_) {
-      write(kept_[next_].view());
+      write_kept(kept_[next_].view());
     }
+    sum_.add(r);
     write(r);
   }
   status finish() {
-    revise();
     for (; next_ < kept_.size(); ++next_) {
-      write(kept_[next_].view());
+      write_kept(kept_[next_].view());
     }
     return failed_.ok() ? to_.finish() : failed_;
   }
   [[nodiscard]] bool is_sound() const { return failed_.ok(); }
+  /// Without the cluster records.
+  [[nodiscard]] const codec::content_sum& sum() const { return sum_; }
 
  private:
-  static constexpr char data_space = static_cast<char>(persistence::state_space::data);
-
-  /// Call when the backup has no more rows on which they depend.
-  void revise() {
-    if (!dependent_) return;
-    const auto& [keys, restored, before, saved] = *dependent_;
-    for (const auto& [key, value] : keys.revise(before, saved, restored)) {
-      kept_.push_back({data_space, key, value});
-    }
-    std::ranges::sort(kept_, sorts_before, &kept_record::view);
-    dependent_.reset();
+  void write_kept(const codec::backup_record& r) {
+    if (!persistence::tells_of_cluster(group_, r)) sum_.add(r);
+    write(r);
   }
 
   void write(const codec::backup_record& r) {
@@ -157,9 +161,10 @@ class mixed_snapshot {
   }
 
   persistence::snapshot_maker& to_;
+  const raft::group_id group_;
   std::vector<kept_record> kept_;
-  std::optional<dependent_rows> dependent_;  ///< empty once they are in `kept_`
   std::size_t next_ = 0;
+  codec::content_sum sum_;
   status failed_;
 };
 
@@ -191,13 +196,37 @@ std::string objection_to_state(const codec::backup_group& saved, codec::backup_r
          " that no cluster writes";
 }
 
+raft::expected<persistence::rows_by_key, std::string> read_dependent_rows(
+    raft::group_id group, codec::backup_reader& from) {
+  const auto keys = persistence::dependent_keys_of(group);
+  persistence::rows_by_key rows;
+  for (bool has_more = true; has_more;) {
+    const auto more = from.next_records([&](const codec::backup_record& r) {
+      if (is_dependent(r, keys) && !persistence::tells_of_cluster(group, r)) {
+        rows.emplace(r.key, r.value);
+      }
+    });
+    if (!more) return raft::unexpected(more.error());
+    has_more = *more;
+  }
+  return rows;
+}
+
+raft::expected<bool, error> has_kept_accounts(const state_copies& states, raft::group_id group) {
+  const auto keys = persistence::dependent_keys_of(group);
+  if (!keys) return false;
+  const auto state = states.pin(group);
+  if (!state) return raft::unexpected(state.error());
+  const auto key = static_cast<char>(persistence::state_space::data) + keys->kept_key;
+  return state->records && state->records->get(key).has_value();
+}
+
 raft::expected<std::weak_ptr<const void>, std::string> install_state(
     const state_copies& states, const group_status& now, const wanted_state& wanted,
     codec::backup_reader& from, const std::function<bool()>& is_stopped) {
-  std::optional<dependent_rows> dependent;
   const auto keys = persistence::dependent_keys_of(now.id);
-  if (keys) dependent = dependent_rows{*keys, wanted.at};
-  auto kept = cluster_records_of(states, now.id, dependent);
+  persistence::rows_by_key before;
+  auto kept = cluster_records_of(states, now.id, before);
   if (!kept) return raft::unexpected(kept.error());
   const auto level = level_in(*kept);
   if (static_cast<std::uint32_t>(level) < wanted.level_min) {
@@ -209,20 +238,22 @@ raft::expected<std::weak_ptr<const void>, std::string> install_state(
     const std::string key(persistence::restore_record_key);
     std::erase_if(*kept, [&key](const auto& r) { return r.space == own && r.key == key; });
     (*kept).push_back({own, key, encode_restore_record({wanted.at, wanted.origin})});
-    std::ranges::sort(*kept, sorts_before, &kept_record::view);
+  }
+  if (keys) {
+    const auto rows = keys->revise(before, wanted.dependent, wanted.at, wanted.replaces_accounts);
+    for (const auto& [key, value] : rows) {
+      (*kept).push_back({static_cast<char>(persistence::state_space::data), key, value});
+    }
   }
   const raft::snapshot_point point{wanted.at, std::max(now.core.hard.term, wanted.saved_term),
                                    now.core.peers};
   const auto path = states.scratch_directory() + "/restored-" + now.name;
   const auto made = persistence::snapshot_maker::begin(path, now.id, point);
   if (!made) return raft::unexpected(made.error().message());
-  mixed_snapshot all(**made, *std::move(kept), dependent);
-  codec::content_sum written;
+  mixed_snapshot all(**made, now.id, *std::move(kept));
   const auto put = [&](const codec::backup_record& r) {
     // An earlier release saved the restore mark of a shard that no node ran.
-    if (persistence::tells_of_cluster(now.id, r)) return;
-    written.add(r);
-    all.put(r);
+    if (!persistence::tells_of_cluster(now.id, r) && !is_dependent(r, keys)) all.put(r);
   };
   for (bool has_more = true; has_more && all.is_sound();) {
     const auto more = from.next_records(put);
@@ -231,16 +262,18 @@ raft::expected<std::weak_ptr<const void>, std::string> install_state(
     has_more = *more;
   }
   auto done = all.finish();
-  if (done.ok()) done = verify_prepared(path, written);
+  if (done.ok()) done = verify_prepared(path, all.sum());
   if (!done.ok()) return raft::unexpected(done.message());
-  if (dependent) {
-    // Otherwise a token that was revoked meanwhile would work again.
-    std::optional<dependent_rows> latest = dependent_rows{*keys, wanted.at};
-    if (!cluster_records_of(states, now.id, latest) || latest->before != dependent->before) {
+  auto empty_at = wanted.empty_at ? wanted.empty_at() : raft::log_index{};
+  // A credential that has ended meanwhile must not work again. The replica rejects the state if its
+  // log has grown since this check, which matters in a group that is not closed.
+  if (keys && empty_at) {
+    const auto checked_at = wanted.applied();
+    if (checked_at.is_none() || !still_has_rows(states, now.id, *keys, before)) {
       return raft::unexpected(std::string("its accounts have changed meanwhile"));
     }
+    if (!before.empty() && empty_at->is_none()) empty_at = checked_at;
   }
-  const auto empty_at = wanted.empty_at ? wanted.empty_at() : raft::log_index{};
   if (!empty_at) return raft::unexpected(empty_at.error());
   return states.replace(now.id, point, {level, *empty_at}, path);
 }

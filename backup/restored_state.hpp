@@ -10,6 +10,7 @@
 #include "backup/restore_plan.hpp"
 #include "backup/state_copies.hpp"
 #include "codec/backup_format.hpp"
+#include "persistence/database/cluster_records.hpp"
 
 namespace troupe::groups {
 
@@ -19,6 +20,13 @@ raft::expected<bool, error> has_own_data(const state_copies& states, raft::group
 /// Reads the rest of the group. Empty, or why no snapshot could be made of it.
 std::string objection_to_state(const codec::backup_group& saved, codec::backup_reader& from);
 
+/// Reads the rest of the group, and returns its data with persistence::dependent_keys.
+raft::expected<persistence::rows_by_key, std::string> read_dependent_rows(
+    raft::group_id group, codec::backup_reader& from);
+
+/// Whether the group's last restore has kept the cluster's accounts. Error: storage_failed.
+raft::expected<bool, error> has_kept_accounts(const state_copies& states, raft::group_id group);
+
 struct wanted_state {
   raft::log_index at;
   raft::term saved_term;
@@ -27,6 +35,11 @@ struct wanted_state {
   std::string origin{};  ///< see restore_plan::origin
   /// Called once the snapshot is made, for state_premise::empty_at. Null if data may be discarded.
   std::function<raft::expected<raft::log_index, std::string>()> empty_at{};
+
+  // Only for a group with persistence::dependent_keys.
+  persistence::saved_rows dependent{};
+  bool replaces_accounts = false;              ///< see restore_plan
+  std::function<raft::log_index()> applied{};  ///< by the replica now; none if that is unknown
 };
 
 /// Reads the group's records `from` the backup, and passes the snapshot to the replica, which is

@@ -69,6 +69,7 @@ struct wanted_restore {
   std::map<std::string, raft::group_id> ids{};  ///< only of a share: see restore_plan::ids
   std::uint64_t hold = 0;                       ///< likewise
   std::string origin{};                         ///< likewise
+  bool replaces_accounts = false;               ///< see restore_plan
 };
 
 class restorer {

@@ -46,8 +46,8 @@ constexpr input_rule input_rules[] = {
     {"PUT", "kinds/*/placement", " replicas zones one_per_zone "},
     {"PUT", "nodes/*", " address "},
     {"POST", "nodes/*/replace", " address "},
-    {"POST", "restore", " backup groups replace optional level reshard apps ", body_form::members,
-     " allows_failures "},
+    {"POST", "restore", " backup groups replace optional level reshard apps accounts ",
+     body_form::members, " allows_failures "},
     {"POST", "views", " groups wait_ms "},
     {"POST", "contents", " groups "},
     {"POST", "survivors", " plans "},
@@ -55,6 +55,7 @@ constexpr input_rule input_rules[] = {
     {"DELETE", "tokens", " user name ", body_form::fields},
     // A script for Nacos may send its `group` with every request. Users belong to none.
     {"POST", "import/user", " username hash role ", body_form::fields, " group "},
+    {"POST", "import/marks", " marks ", body_form::fields, " group "},
     // These take all the fields of a Nacos publication.
     {"POST", "import/config", "*", body_form::fields},
     {"DELETE", "import/config", "*", body_form::fields},

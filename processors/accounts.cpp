@@ -3,7 +3,10 @@
 #include <array>
 #include <utility>
 
+#include "codec/checksum.hpp"
 #include "codec/feature.hpp"
+#include "processors/configuration/account_history.hpp"
+#include "processors/configuration/import_marks.hpp"
 #include "processors/configuration/narrow_actions.hpp"
 #include "processors/configuration/token_rows.hpp"
 #include "processors/counted_keys.hpp"
@@ -19,8 +22,8 @@ constexpr counted_keys users{'u'};        // user → record
 constexpr counted_keys bindings{'o'};     // user NUL role → empty
 constexpr counted_keys permissions{'p'};  // role NUL resource NUL action → empty
 
-constexpr std::array<std::string_view, 4> verb_prefixes{"USER_", "ROLE_", "PERMISSION_",
-                                                        auth::token_verb_prefix};
+constexpr std::array<std::string_view, 5> verb_prefixes{
+    "USER_", "ROLE_", "PERMISSION_", auth::token_verb_prefix, auth::import_verb_prefix};
 
 reply full(std::size_t max, const std::string& of_what) {
   return operation_failed(
@@ -113,6 +116,23 @@ reply accounts::apply(const command& entry, persistence::state_batch& batch) {
     if (codec::supports(entry.level, codec::feature::tokens)) return change_token(entry, batch);
     return reply::refused(auth::refusal_below_level(verb));
   }
+  const bool has_history = codec::supports(entry.level, codec::feature::account_history);
+  if (verb.starts_with(auth::import_verb_prefix)) {
+    if (has_history) return auth::apply_import_marks(entry.data.view(), batch);
+    return reply::refused(auth::refusal_below_level(verb));
+  }
+  const bool had_users = users.count(batch) > 0;
+  auto result = change_account(entry, batch);
+  if (has_history && result.success && result.data == done(true).data) {
+    // The salt of the first user's password makes the ID unique.
+    const bool begins = !had_users && users.count(batch) > 0;
+    const auto id = begins ? codec::checksum64(to_string(entry.index), entry.data.view()) | 1U : 0;
+    auth::note_account_change(batch, entry.index, id);
+  }
+  return result;
+}
+
+reply accounts::change_account(const command& entry, persistence::state_batch& batch) {
   if (codec::supports(entry.level, codec::feature::narrow_permissions)) {
     const auto narrow = auth::decode_narrow_permission(entry.data.view());
     const bool is_early = narrow && auth::is_group_action(narrow->permission.action) &&
@@ -281,6 +301,8 @@ bool accounts::erase_permission(const std::string& name, persistence::state_batc
 }
 
 reply accounts::query(std::string_view request, const persistence::state_view& view) const {
+  payload_reader head(request, configuration_format, payload_kind::query);
+  if (head.text("verb") == auth::query_import_marks) return auth::read_import_marks(request, view);
   const auto q = auth::decode_query(request);
   if (!q) return operation_failed("Account", q.error().what);
   std::vector<std::pair<std::string, std::vector<std::string>>> rows;  // what the reply points into

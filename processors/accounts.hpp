@@ -3,7 +3,7 @@
 // nacos/behaviour#authentication; account_messages.hpp says what it understands.
 //
 // Uses the keys of its group that begin with 'u' (users), 'o' (roles of users) and 'p'
-// (permissions of roles), and those of token_rows.hpp.
+// (permissions of roles), and those of token_rows.hpp, account_history.hpp and import_marks.hpp.
 #pragma once
 
 #include <memory>
@@ -30,6 +30,7 @@ class accounts final : public configuration_part {
   void committed() override { news_.tell(); }
 
  private:
+  reply change_account(const command& entry, persistence::state_batch& batch);
   reply change(const auth::user_command& c, raft::log_index index, persistence::state_batch& batch);
   reply change(const auth::role_command& c, raft::log_index index, persistence::state_batch& batch);
   reply change(const auth::permission_command& c, raft::log_index index,

@@ -2,7 +2,7 @@
 
 #include "codec/group_name.hpp"
 #include "persistence/database/cluster_records.hpp"
-#include "processors/configuration/token_rows.hpp"
+#include "processors/configuration/account_history.hpp"
 #include "processors/payload.hpp"
 #include "processors/refusals.hpp"
 #include "raft/expected.hpp"
@@ -30,7 +30,7 @@ reply unknown(std::string_view verb) {
 configuration::configuration(std::vector<part_ptr> parts) : parts_(std::move(parts)) {
   // The keys of server_list: a restored cluster announces its own HTTP addresses.
   persistence::declare_cluster_keys(codec::group_id_of(group_name), "s");
-  persistence::declare_dependent_keys(codec::group_id_of(group_name), auth::keys_of_tokens());
+  persistence::declare_dependent_keys(codec::group_id_of(group_name), auth::keys_of_accounts());
 }
 
 configuration_part* configuration::part_for(std::string_view verb) const {

@@ -38,6 +38,9 @@ struct restore_options {
   /// Restores the one group in `only` under this name, such as "tenant:acme-monday", and without
   /// its clients' sessions. It must be of the same kind, or both must be fixed groups.
   std::string as{};
+  /// Also takes a server's accounts back to the backup's, which revives the passwords, users and
+  /// permissions that have ended since. Otherwise accounts that are newer than those are kept.
+  bool accounts = false;
 };
 
 /// Gives groups the data of a backup, and creates those that belong to a kind. Other groups stay as

@@ -40,6 +40,7 @@ NOT_TIMED = {
     r"/(command|query)$|troupectl group (call|query)": "costs what the group's processor does",
     r"login|password|(POST|PUT) .*/auth/users?$|troupectl user add": "takes as long as bcrypt",
     r"DELETE .*/auth/users?$|troupectl user delete": "timed after POST /admin/v1/import/user",
+    r"/admin/v1/import/marks": "reads or writes only the rows that it names",
     r"/admin/v1/tokens|troupectl token ": "reads at most a user's 100 tokens, or lists all",
     r"POST .*/configs/listener|troupectl (.* )?watch": "waits for a change",
     r"(?i)loader/.*reload": "needs gRPC clients",

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "codec/session_codec.hpp"
+#include "groups/member/command_pause.hpp"
 #include "persistence/database/cluster_records.hpp"
 #include "raft/bundle.hpp"
 
@@ -103,7 +104,9 @@ void connect_gate(const group_spec& spec, actors::fsm_caller_options& caller) {
 std::vector<propose_request> pass_gate(const replica_parts& replica,
                                        std::vector<propose_request>& batch,
                                        std::vector<raft::bytes>& commands) {
-  if (replica.leads() && replica.is_closed()) return await_opening(replica, batch);
+  if (replica.leads() && (replica.is_closed() || command_pause::holds(replica.entry.get()))) {
+    return await_opening(replica, batch);
+  }
   auto* const gate = replica.spec.gate.get();
   if (gate == nullptr || !replica.leads()) return {};
   const bool in_session = batch.front().in_session;

@@ -74,6 +74,7 @@ std::optional<wanted_restore> read_wanted(std::string_view body) {
   try {
     wanted.level = read.value("level", std::uint32_t{0});
     wanted.may_reshard = read.value("reshard", false);
+    wanted.replaces_accounts = read.value("accounts", false);
     for (const auto& app : read.value("apps", nlohmann::json::array())) {
       wanted.apps.push_back({app.at("name").get<std::string>(),
                              app.at("shards").get<std::uint32_t>(),
@@ -109,6 +110,7 @@ response last_restore(const groups::restorer& restorer) {
   for (const auto& [group, cause] : plan.failed) {
     body["failed"].push_back({{"group", group}, {"message", cause}});
   }
+  if (!plan.with_kept_accounts.empty()) body["with_kept_accounts"] = plan.with_kept_accounts;
   if (!plan.warned.empty()) body["warned"] = plan.warned;
   for (const auto& shard : plan.new_shards) {
     body["new_shards"].push_back({{"group", shard.name},
@@ -185,7 +187,12 @@ std::function<void()> add_backup_routes(router& routes, const view_ptr& view) {
              }));
   // Needs no authentication: the restored accounts may no longer include the caller.
   routes.add("GET", "/health/restore", [restorer](const exchange_ptr& call, const std::string&) {
-    call->respond(json_answer(shown(restorer->progress())));
+    auto progress = restorer->progress();
+    // The message may name a tenant.
+    if (call->is_from_outsider() && !progress.why.empty()) {
+      progress.why = "the cause is shown only with an administrator's token";
+    }
+    call->respond(json_answer(shown(progress)));
   });
   return [work, stop_erasure, copies, stop_resharding, running] {
     work->stop();

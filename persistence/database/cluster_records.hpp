@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "codec/backup_format.hpp"
 #include "raft/types.hpp"
@@ -23,15 +24,22 @@ void declare_cluster_keys(raft::group_id group, std::string prefix);
 
 using rows_by_key = std::map<std::string, std::string, std::less<>>;
 
-/// Cluster keys that refer to some of the processor's data, so that a restore must revise them.
-/// They exist from feature level 4.
+struct saved_rows {
+  rows_by_key rows{};
+  raft::log_index at{};  ///< of the group in the backup
+};
+
+/// Rows of the processor whose content after a restore depends on both the backup and the cluster:
+/// those of accounts.
 struct dependent_keys {
-  std::string data_prefix;
-  std::string prefix;  ///< sorts after `data_prefix`
-  /// Returns the rows with `prefix` for the state at `restored`. `before` has the cluster's rows
-  /// with either prefix, and `saved` the backup's with `data_prefix`.
-  std::function<rows_by_key(const rows_by_key& before, const rows_by_key& saved,
-                            raft::log_index restored)>
+  std::vector<std::string> data_prefixes;
+  std::string prefix;    ///< of the cluster records that refer to them, from feature level 4
+  std::string kept_key;  ///< one of those, which exists if the data is not the backup's
+  /// Returns the rows with all these prefixes for the state at `restored`. `before` has the
+  /// cluster's, and `saved` the backup's. `may_go_back`: the operator wants the backup's data even
+  /// if the cluster's is newer.
+  std::function<rows_by_key(const rows_by_key& before, const saved_rows& saved,
+                            raft::log_index restored, bool may_go_back)>
       revise;
 };
 

@@ -14,7 +14,7 @@ constexpr std::uint32_t configuration_format = 1;
 
 /// Called like a processor's, by the group's processor, for what it understands. Each keeps to keys
 /// of its own: configurations to those that begin with 'c', 'h', 'r'; namespaces 'n'; accounts 'u',
-/// 'o', 'p', 'v'.
+/// 'o', 'p', 'v', 'a'; import marks 'i', 'm'.
 class configuration_part {
  public:
   configuration_part() = default;

@@ -4,8 +4,6 @@
 
 namespace troupe::processors::auth {
 
-namespace {
-
 using persistence::rows_by_key;
 
 rows_by_key token_rows_after(const rows_by_key& before, const rows_by_key& saved,
@@ -13,7 +11,7 @@ rows_by_key token_rows_after(const rows_by_key& before, const rows_by_key& saved
   rows_by_key rows;
   for (const auto& [key, record] : saved) {
     const auto user = std::string_view(key).substr(1);
-    if (user.empty()) continue;  // the number of users
+    if (!key.starts_with('u') || user.empty()) continue;  // "u" is the number of users
     const auto present = before.find(key);
     if (present == before.end() || present->second != record) {
       // This index exceeds that of every earlier entry, also in the cluster that was saved.
@@ -30,18 +28,12 @@ rows_by_key token_rows_after(const rows_by_key& before, const rows_by_key& saved
   return rows;
 }
 
-}  // namespace
-
 std::string restore_key(std::string_view user) {
   return std::string("vr").append(user);
 }
 
 std::string token_key(std::string_view user, std::string_view name) {
   return std::string(token_rows_prefix).append(user).append(1, '\0').append(name);
-}
-
-persistence::dependent_keys keys_of_tokens() {
-  return {"u", "v", token_rows_after};
 }
 
 }  // namespace troupe::processors::auth

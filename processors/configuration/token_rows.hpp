@@ -22,6 +22,8 @@ std::string token_key(std::string_view user, std::string_view name = {});
 
 /// A restore ends all tokens of each account that it adds, removes, or gives another password. The
 /// other accounts keep the tokens that they have in the cluster.
-persistence::dependent_keys keys_of_tokens();
+persistence::rows_by_key token_rows_after(const persistence::rows_by_key& before,
+                                          const persistence::rows_by_key& saved,
+                                          raft::log_index restored);
 
 }  // namespace troupe::processors::auth

@@ -108,10 +108,11 @@ class TokensTest(unittest.TestCase):
         tokens["later"] = self.administer("token", "create", "nacos", "later")
         self.administer("backup", second)
 
-        self.assertIn("troupectl token list", self.administer("restore", "--replace", first))
+        restore = ("restore", "--replace", "--accounts")
+        self.assertIn("troupectl token list", self.administer(*restore, first))
         tokens["ann 3"] = self.log_in("ann", b"one")
         self.assert_working(tokens, "admin", "kept", "later", "ann 3")
-        self.administer("restore", "--replace", second)
+        self.administer(*restore, second)
         self.cluster.nodes[0].terminate()
         self.cluster.start()
         self.assert_working(tokens, "admin", "kept", "later")

@@ -190,6 +190,56 @@ class ImportTest(unittest.TestCase):
         self.assertEqual(self.run_import("--prune"), ({"instance": 2}, {}))
         new.wait_hosts("G@@db", hosts)
 
+    def test_services_that_were_changed_in_troupe_are_kept_without_overwrite(self):
+        old, new = self.old, self.new
+        old.ask("POST", f"{NS}/service", serviceName="db", protectThreshold=0.3)
+        for ip in ("127.0.0.1", "127.0.0.2"):
+            old.instance("POST", "db", ip)
+        hosts = {"127.0.0.1": (1, True, {}), "127.0.0.2": (1, True, {})}
+        old.wait_hosts("db", hosts)
+        self.run_import()
+        new.ask("PUT", f"{NS}/service", serviceName="db", protectThreshold=0)
+        for method, ip in (("POST", "127.0.0.1"), ("DELETE", "127.0.0.2"), ("POST", "127.0.0.3")):
+            new.ask(method, f"{NS}/instance", serviceName="db", ip=ip, port=old.port, weight=2,
+                    ephemeral="false")
+        ours = {"127.0.0.1": (2, True, {}), "127.0.0.3": (2, True, {})}
+        new.wait_hosts("db", ours)
+        written, found = self.run_import("--prune", code=1)
+        self.assertEqual(written, {})
+        self.assertIn("--overwrite", found["db"])
+        new.wait_hosts("db", ours)
+        self.assertEqual(self.run_import("--prune", "--overwrite"),
+                         ({"service": 1, "instance": 3}, {}))
+        new.wait_hosts("db", hosts)
+
+    def test_access_that_has_ended_in_troupe_stays_ended_without_overwrite(self):
+        source, target = (self.enterContext(Cluster(1, AUTH)) for _ in range(2))
+        source.start()
+        target.start()
+        self.cluster = target
+        self.old = old = Server(source.nodes[0].http_port, "old")
+        self.new = new = Server(target.nodes[0].http_port, "new")
+        grant = {"role": "dev", "resource": "dev:*:*", "action": "rw"}
+        for user in ("ann", "bob", "eve"):
+            old.ask("POST", f"{ACCOUNTS}/users", username=user, password="leaked")
+        old.ask("POST", f"{ACCOUNTS}/roles", username="eve", role="dev")
+        old.ask("POST", f"{ACCOUNTS}/permissions", **grant)
+        self.run_import(only="users")
+        new.ask("PUT", f"{ACCOUNTS}/users", username="ann", newPassword="ours")
+        new.ask("DELETE", f"{ACCOUNTS}/users", username="bob")
+        new.ask("DELETE", f"{ACCOUNTS}/roles", username="eve", role="dev")
+        new.ask("DELETE", f"{ACCOUNTS}/permissions", **grant)
+        new.ask("POST", f"{ACCOUNTS}/users", username="added", password="ours")
+        old.ask("POST", f"{ACCOUNTS}/users", username="later", password="theirs")
+        written, found = self.run_import("--prune", only="users", code=1)
+        self.assertEqual(written, {"user": 1})
+        self.assertEqual({name for name, why in found.items() if "--overwrite" in why},
+                         {"ann", "bob", "eve", "rw", "added"})
+        new.log_in("ann", "ours")
+        self.assertEqual(self.run_import("--prune", "--overwrite", only="users")[0],
+                         {"user": 3, "role": 1, "permission": 1})
+        new.log_in("ann", "leaked")
+
     def test_an_ephemeral_service_gets_its_settings_once_its_clients_have_registered(self):
         for service in ("web", "left"):
             self.old.instance("POST", service, "127.0.0.1", ephemeral="true")
@@ -214,7 +264,7 @@ class ImportTest(unittest.TestCase):
         self.assertIn("keeps its current password", found["nacos"])
         token = new.log_in("ann", "密码 1")
         new.publish("hers", "text", accessToken=token)
-        for route in ("config", "user"):
+        for route in ("config", "user", "marks"):
             refused = new.send("POST", f"/admin/v1/import/{route}", accessToken=token)
             self.assertEqual(refused.status, 403)
         self.assertIn("administrator", self.command(f"127.0.0.1:{old.port}", token=token, code=1))

@@ -3,7 +3,9 @@
 #include <catch2/catch.hpp>
 #include <map>
 
+#include "codec/checksum.hpp"
 #include "processors/accounts.hpp"
+#include "processors/fixed_width.hpp"
 #include "tests/processors/applied_group.hpp"
 
 namespace accounts_format_test {
@@ -57,10 +59,16 @@ TEST_CASE("on disk: accounts, do not change") {
             .success);
   std::map<std::string, std::string> found;
   for (const auto& [key, value] : g.keys()) found.emplace(hex(key), hex(value));
+  std::string history_id;
+  processors::append_fixed(history_id, codec::checksum64("1", user_added()) | 1U);
   const std::map<std::string, std::string> expected{
-      {"6f", "0000000000000001"}, {"6f750072", ""},
-      {"70", "0000000000000001"}, {"7072006e3a2a3a2a0077", ""},
-      {"75", "0000000000000001"}, {"7575", "95010403" + hashed() + "01"},
+      {"61", hex(history_id) + "0000000000000003"},
+      {"6f", "0000000000000001"},
+      {"6f750072", ""},
+      {"70", "0000000000000001"},
+      {"7072006e3a2a3a2a0077", ""},
+      {"75", "0000000000000001"},
+      {"7575", "95010403" + hashed() + "01"},
   };
   CHECK(found == expected);
 }

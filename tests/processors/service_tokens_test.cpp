@@ -74,7 +74,7 @@ TEST_CASE("a restore ends the tokens of exactly the accounts that it changes") {
                     {auth::token_key("removed", "a"), "ended"}};
   const rows saved{{"u", "4"}, {"usame", "p"}, {"usame2", "old"}, {"uadded", "p"}};
   const auto index = "\0\0\0\0\0\0\0\x09"s;
-  CHECK(auth::keys_of_tokens().revise(before, saved, raft::log_index{9}) ==
+  CHECK(auth::token_rows_after(before, saved, raft::log_index{9}) ==
         rows{{auth::restore_key("same"), "earlier"},
              {auth::token_key("same", "a"), "kept"},
              {auth::restore_key("same2"), index},

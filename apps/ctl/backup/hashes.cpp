@@ -40,12 +40,14 @@ struct compared_group {
   bool is_left_out = false;
   bool is_of_kind = false;
   std::uint64_t records = 0;
+  bool has_kept_accounts = false;
 
   [[nodiscard]] bool is_right(const replica_hash& r) const {
     const auto contradicts = [&r](const replica_hash& other) {
       return other.index == r.index && other.found != r.found;
     };
-    return r.found == wanted || (verified_at > 0 && r.index > verified_at &&
+    const bool may_differ = has_kept_accounts ? r.index >= verified_at : r.index > verified_at;
+    return r.found == wanted || (verified_at > 0 && may_differ &&
                                  std::none_of(replicas.begin(), replicas.end(), contradicts));
   }
   [[nodiscard]] bool is_right() const {
@@ -124,7 +126,11 @@ class hash_comparison {
       is_right = is_right && group.is_right();
       if (!group.is_left_out && group.replicas.empty()) elsewhere.push_back(group.name);
       if (group.is_left_out) check.left_out.push_back(group.name);
-      if (group.is_right() && !group.is_unchanged()) check.written.push_back(group.name);
+      if (group.has_kept_accounts) {
+        check.has_kept_accounts = true;
+      } else if (group.is_right() && !group.is_unchanged()) {
+        check.written.push_back(group.name);
+      }
     }
     codec::short_listing listing;
     for (const auto& name : elsewhere) {
@@ -229,6 +235,7 @@ class hash_comparison {
       if (group.is_left_out) continue;
       group.name = cell(found->second->at("group"));
       group.verified_at = found->second->at("index").get<std::uint64_t>();
+      group.has_kept_accounts = group.name == last.value("with_kept_accounts", "");
     }
   }
 

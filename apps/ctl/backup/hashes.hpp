@@ -34,6 +34,7 @@ struct restore_check {
   std::vector<std::string> written;   ///< groups that have changed since they were restored
   /// Of the apps whose shard count the restore changed, in place of their saved shards.
   std::vector<saved_group> new_shards;
+  bool has_kept_accounts = false;  ///< so their group cannot have the backup's hash
   // Of kinds.
   std::map<std::string, std::string> failed;  ///< with their causes; they are `left_out` too
   std::set<std::string> warned;               ///< a voter of theirs was down
@@ -45,6 +46,7 @@ bool has_shard_of(const std::vector<saved_group>& groups, std::string_view group
 /// Compares each group at each endpoint, and warns of each that differs or cannot be read. A
 /// replica is right if it has the backup's hash; or if the restoring node found that hash at the
 /// restored index, the replica is past that index, and no replica at its index has another hash.
+/// A group that has kept its accounts need only have reached that index.
 /// `log_in` is called after a node has rejected a request.
 restore_check verify_restored(const session& s, completed_restore restore,
                               const std::function<void()>& log_in);

@@ -220,7 +220,7 @@ void add_import_command(CLI::App& app, command& selected) {
   nacos->add_flag("--check", options.checks_only, "compare only; write nothing");
   nacos->add_flag("--prune", options.prunes, "delete items from Troupe that are not in Nacos");
   nacos->add_flag("--overwrite", options.overwrites,
-                  "also replace configurations that were changed in Troupe");
+                  "also replace what was changed or deleted in Troupe");
   nacos->add_option("--jobs", options.jobs, "concurrent requests (default 8)")
       ->check(CLI::Range(1, 64));
 }

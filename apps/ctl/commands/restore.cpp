@@ -36,6 +36,7 @@ struct restore_arguments {
   std::string file;
   std::vector<std::string> groups;
   bool replace = false;
+  bool accounts = false;
   std::string user;
   std::string new_name;
 };
@@ -220,12 +221,13 @@ class restore_run {
       return backup_fails(exit_refused, given_.file + " contains no group");
     }
     // The creation time distinguishes two backups.
-    backup_ = hash_text(
-        codec::checksum64(codec::backup_writer().begin(head), groups.dump() + original_name_));
+    const auto selection = groups.dump() + original_name_ + (given_.accounts ? " accounts" : "");
+    backup_ = hash_text(codec::checksum64(codec::backup_writer().begin(head), selection));
     // The cluster that was backed up ran without them, so this one may, too.
     if (given_.groups.empty()) optional_ = head.unregistered;
     json body{{"backup", backup_},     {"groups", std::move(groups)}, {"replace", given_.replace},
               {"optional", optional_}, {"level", head.level},         {"reshard", true}};
+    if (given_.accounts) body["accounts"] = true;
     for (const auto& app : head.apps) {
       const bool has_named_group =
           std::ranges::count(given_.groups, app.name, codec::app_of_shard) > 0;
@@ -364,7 +366,7 @@ class restore_run {
     }
   }
 
-  /// The accounts are now those of the backup. A wrong password is not repeated.
+  /// The accounts may now be those of the backup. A wrong password is not repeated.
   void log_in_again() {
     if (!password_) return;
     const auto token = log_in_as(session_, given_.user, *password_);
@@ -400,7 +402,12 @@ class restore_run {
       summary += "; not restored: " + names_text({left_out.begin(), left_out.end()});
       more["not_restored"] = left_out_;
     }
-    if (!is_repeated_ && has_accounts()) {
+    if (check.has_kept_accounts) {
+      summary +=
+          "; the accounts are newer than the backup's and were kept, so nacos_config has "
+          "another hash. --accounts takes them back too";
+      more["kept_accounts"] = true;
+    } else if (!is_repeated_ && has_accounts()) {
       print_warning(
           "all tokens have ended for each account that the restore added, removed or gave another "
           "password. Sign in again, and create new tokens for the services that are missing from: "
@@ -571,6 +578,8 @@ void add_restore_command(CLI::App& app, command& selected) {
                       "restore the one --group under this name, beside the original");
   restore->add_flag("--replace", given->replace,
                     "overwrite groups that already have data; that data is lost");
+  restore->add_flag("--accounts", given->accounts,
+                    "also take newer accounts back; that revives ended passwords and users");
   restore->add_option("--user", given->user,
                       "log in as this user, and again after the accounts are restored");
   restore->footer("Exit code 4: the backup was restored, but its hashes were not verified.");

@@ -53,6 +53,7 @@ void withhold_placeholder_passwords(inventory& nacos, const inventory& troupe) {
     if (!is_ldap && hash.starts_with("$2")) continue;
     const auto found = troupe.items.find(which);
     const auto current = found == troupe.items.end() ? hash : found->second.compared.at("hash");
+    r.other["placeholder"] = hash;
     hash = current == hash ? locked : current;
     if (hash == locked) {
       nacos.notes[which] = std::string(is_ldap ? "is an LDAP user, and Troupe has no LDAP"

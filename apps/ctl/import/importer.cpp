@@ -6,6 +6,7 @@
 
 #include "apps/ctl/import/accounts.hpp"
 #include "apps/ctl/import/configs.hpp"
+#include "apps/ctl/import/marks.hpp"
 #include "apps/ctl/import/services.hpp"
 #include "apps/ctl/import/worker_pool.hpp"
 
@@ -20,9 +21,11 @@ constexpr std::chrono::milliseconds follower_delay{250};
 
 class importer {
  public:
-  importer(const server& nacos, const server& troupe, const import_options& options)
+  importer(const server& nacos, const server& troupe, import_marks& marks,
+           const import_options& options)
       : nacos_(nacos),
         troupe_(troupe),
+        marks_(marks),
         options_(options),
         workers_{options.jobs},
         configs_{nacos, troupe, options.overwrites} {}
@@ -35,6 +38,7 @@ class importer {
     withhold_placeholder_passwords(wanted_, found_);
     import_result result{compare(wanted_, found_), {}};
     for (int round = 0; round < rounds_max && !options_.checks_only; ++round) {
+      mark_equal_items();
       if (!write_all(result.after.differences)) break;
       std::this_thread::sleep_for(follower_delay);
       found_ = read(troupe_);
@@ -93,6 +97,47 @@ class importer {
     return all;
   }
 
+  /// Also those that an interrupted import or an earlier release has written.
+  void mark_equal_items() {
+    marks_.load(wanted_);
+    marks_.load(found_);
+    for (const auto& [which, r] : wanted_.items) {
+      const auto found = found_.items.find(which);
+      if (found != found_.items.end() && found->second.compared == r.compared)
+        marks_.set(which, &r);
+    }
+    store_marks();
+  }
+
+  void store_marks() {
+    const item all{kind::user, {"*"}};
+    notes_.erase(all);
+    const auto why = marks_.store();
+    if (why.empty()) return;
+    notes_[all] =
+        "the imported accounts and services were not recorded, so a repetition would "
+        "bring back deleted ones. Finish any upgrade, and repeat the import now: " +
+        why;
+  }
+
+  [[nodiscard]] bool is_changed_in_troupe(const difference& d) const {
+    const auto& [what, name] = d.which;
+    // That role comes with the user's password.
+    if (what == kind::role && name[0] == administrator_role &&
+        rejections_.contains({kind::user, {name[1]}})) {
+      return true;
+    }
+    const auto found = found_.items.find(d.which);
+    if (found == found_.items.end()) return marks_.is_changed_in_troupe(d, nullptr);
+    if (what == kind::user && d.found == comparison_result::different) {
+      // Earlier releases imported this well-known password.
+      const auto& other = wanted_.items.at(d.which).other;
+      const auto known = other.find("placeholder");
+      if (known != other.end() && known->second == found->second.compared.at("hash")) return false;
+    }
+    return marks_.is_changed_in_troupe(d, &found->second);
+  }
+
   /// Returns whether there was anything to write. Removals come last, in reverse order.
   bool write_all(const std::vector<difference>& differences) {
     std::map<kind, std::vector<difference>> writes;
@@ -112,12 +157,22 @@ class importer {
   }
 
   void write_each(const std::string& verb, kind what, const std::vector<difference>& all) {
+    std::vector<difference> due;
+    for (const auto& d : all) {
+      if (options_.overwrites || !is_changed_in_troupe(d)) {
+        due.push_back(d);
+      } else {
+        rejections_[d.which] = "was last changed in Troupe; use --overwrite to replace it";
+      }
+    }
     std::mutex guard;
-    workers_.each(verb + name_of(what) + 's', all.size(), [&](std::size_t n) {
-      const auto& which = all[n].which;
+    workers_.each(verb + name_of(what) + 's', due.size(), [&](std::size_t n) {
+      const auto& which = due[n].which;
       try {
-        const auto note = write(all[n]);
+        const auto note = write(due[n]);
         const std::lock_guard lock(guard);
+        const bool removes = due[n].found == comparison_result::extra;
+        marks_.set(which, removes ? nullptr : &wanted_.items.at(which));
         if (!note.empty()) notes_[which] = note;
         written_.insert(which);
         rejections_.erase(which);
@@ -126,6 +181,7 @@ class importer {
         rejections_[which] = why.what();
       }
     });
+    store_marks();
   }
 
   /// Returns a note on what was left out, or an empty string.
@@ -159,6 +215,7 @@ class importer {
 
   const server& nacos_;
   const server& troupe_;
+  import_marks& marks_;
   const import_options& options_;
   const worker_pool workers_;
   const config_copier configs_;
@@ -179,7 +236,8 @@ raft::expected<import_result, failure> import_from(const source& from, const clu
     const server troupe(product::troupe, into);
     if (!from.user.empty()) nacos.sign_in(from.user, from.password);
     nacos.detect_api();
-    return importer(nacos, troupe, options).run();
+    import_marks marks(into);
+    return importer(nacos, troupe, marks, options).run();
   } catch (const stopped& why) {
     return raft::unexpected<failure>({why.exit_code, why.what()});
   }

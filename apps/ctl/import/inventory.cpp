@@ -19,11 +19,6 @@ bool is_ephemeral_service(const item& which, const record& r) {
   return which.what == kind::service && r.compared.at("ephemeral") == "true";
 }
 
-bool has_settings(const record& service) {
-  const auto& f = service.compared;
-  return f.at("protectThreshold") != "0.0" || f.at("metadata") != "{}" || !f.at("selector").empty();
-}
-
 bool is_administrator(const inventory& all, const item& which) {
   if (which.what == kind::role) return which.name[0] == administrator_role;
   return which.what == kind::user &&
@@ -36,6 +31,11 @@ std::string path_of(const item& which) {
   std::string path;
   for (const auto& part : which.name) path.append(path.empty() ? "" : "/").append(part);
   return path;
+}
+
+bool has_settings(const record& service) {
+  const auto& f = service.compared;
+  return f.at("protectThreshold") != "0.0" || f.at("metadata") != "{}" || !f.at("selector").empty();
 }
 
 void inventory::merge(inventory part) {

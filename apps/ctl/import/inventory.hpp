@@ -47,7 +47,8 @@ using fields = std::map<std::string, std::string>;
 
 struct record {
   fields compared{};
-  fields other{};  ///< needed to write it but not compared, such as probed health
+  fields other{};           ///< needed to write it but not compared, such as probed health
+  bool is_default = false;  ///< a service or cluster as the registration of an instance creates it
 };
 
 struct inventory {
@@ -71,6 +72,9 @@ struct comparison {
   std::vector<difference> differences;
   std::map<item, std::string> notes;
 };
+
+/// Whether a service has other settings than a registration gives it.
+bool has_settings(const record& service);
 
 /// Ephemeral services are compared only if both servers have them, because their clients create
 /// them. The password of Troupe's administrator, whose token the import uses, is not compared.

@@ -36,10 +36,17 @@ record service_record(const json& service, bool is_ephemeral) {
   const auto selector = service.value("selector", json());
   const auto type = text_at(selector, "type");
   const json chosen{{"type", type}, {"expression", text_at(selector, "expression")}};
-  return {{{"ephemeral", is_ephemeral ? "true" : "false"},
-           {"protectThreshold", number_at(service, "protectThreshold")},
-           {"metadata", object_at(service, "metadata")},
-           {"selector", type.empty() || type == "none" ? "" : chosen.dump()}}};
+  record r{{{"ephemeral", is_ephemeral ? "true" : "false"},
+            {"protectThreshold", number_at(service, "protectThreshold")},
+            {"metadata", object_at(service, "metadata")},
+            {"selector", type.empty() || type == "none" ? "" : chosen.dump()}}};
+  r.is_default = !has_settings(r);
+  return r;
+}
+
+bool has_own_settings(const json& cluster) {
+  return text_at(cluster.value("healthChecker", json()), "type") != "TCP" ||
+         text_at(cluster, "useIPPort4Check") == "false" || object_at(cluster, "metadata") != "{}";
 }
 
 record cluster_record(const json& cluster) {
@@ -48,12 +55,9 @@ record cluster_record(const json& cluster) {
   return {{{"healthChecker", object_at(cluster, "healthChecker", "")},
            {"checkPort", text_at(cluster, port)},
            {"useInstancePort4Check", text_at(cluster, "useIPPort4Check")},
-           {"metadata", object_at(cluster, "metadata")}}};
-}
-
-bool has_own_settings(const json& cluster) {
-  return text_at(cluster.value("healthChecker", json()), "type") != "TCP" ||
-         text_at(cluster, "useIPPort4Check") == "false" || object_at(cluster, "metadata") != "{}";
+           {"metadata", object_at(cluster, "metadata")}},
+          {},
+          !has_own_settings(cluster)};
 }
 
 record instance_record(const json& host, const json& cluster) {

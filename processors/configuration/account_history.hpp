@@ -1,0 +1,29 @@
+// account_history: tells whether the cluster's accounts descend from those in a backup. A restore
+// then keeps them, because going back would revive passwords, users and permissions that have
+// ended. Independent of commands and of backup files.
+//
+// On disk: do not change.
+//   "a"  → the history's ID and the index of its last change, each 8 bytes big-endian. From
+//   level 8.
+//          Backups have it, so a restored cluster continues the history of the saved one.
+//   "vb" → the index of the last restore that went back on request; a cluster record
+//   "vk" → empty, if the last restore kept accounts that differ from the backup's; likewise
+//   "vs" → the saved and the restored index of the last restore that replaced them; likewise
+#pragma once
+
+#include <cstdint>
+
+#include "persistence/database/cluster_records.hpp"
+#include "troupe/processor.hpp"
+
+namespace troupe::processors::auth {
+
+/// `new_id` is 0 unless the change adds the first user. Accounts from before level 8 therefore
+/// never get an ID, just as their earlier backups have none.
+void note_account_change(persistence::state_batch& batch, raft::log_index index,
+                         std::uint64_t new_id);
+
+/// All rows of accounts, and what a restore does to them.
+persistence::dependent_keys keys_of_accounts();
+
+}  // namespace troupe::processors::auth
