@@ -91,7 +91,7 @@ class PermissionsTest(KindsCase):
         self.admin("group", "create", ACME)
         self.assertEqual(self.statuses(former), [403, 403])
 
-    def test_they_are_valid_after_a_restore_into_a_new_cluster(self):
+    def test_they_are_valid_after_a_restore_into_a_new_cluster_and_a_restart(self):
         self.secure()
         self.admin("group", "create", ACME)
         self.assertEqual(self.statuses(self.service("own", ACME)), [200, 200])
@@ -100,6 +100,9 @@ class PermissionsTest(KindsCase):
         self.secure()
         self.assertIn("Sign in again", self.admin("restore", backup, "--replace", code=4))
         token = self.ctl(self.cluster, "login", "own", stdin=b"secret\n")
+        self.assertEqual(self.statuses(token), [200, 200])
+        self.cluster.kill_all()
+        self.cluster.start()
         self.assertEqual(self.statuses(token), [200, 200])
 
     def test_a_node_that_knows_the_next_group_but_not_the_revocation_rejects_the_former(self):
