@@ -18,7 +18,7 @@ using header_bytes = char[frame_header_bytes];
 
 bool is_known(std::uint8_t kind) {
   return kind >= static_cast<std::uint8_t>(frame_kind::hello) &&
-         kind <= static_cast<std::uint8_t>(frame_kind::pong);
+         kind <= static_cast<std::uint8_t>(frame_kind::proof);
 }
 
 void store_unchecked_part(frame_kind kind, std::uint32_t body_bytes, header_bytes& to) {

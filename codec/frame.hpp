@@ -23,6 +23,7 @@ enum class frame_kind : std::uint8_t {
   replies = 5,        ///< a batch of replies to them
   ping = 6,           ///< keeps an idle connection alive; empty body; answered by pong
   pong = 7,
+  proof = 8,  ///< between a node's hello and its reply (hello.hpp)
 };
 
 constexpr std::uint8_t frame_version = 1;
@@ -38,6 +39,7 @@ constexpr std::size_t body_bytes_max_of(frame_kind kind) {
   switch (kind) {
     case frame_kind::hello:
     case frame_kind::hello_reply:
+    case frame_kind::proof:
       return hello_body_bytes_max;
     case frame_kind::ping:
     case frame_kind::pong:

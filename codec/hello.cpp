@@ -17,6 +17,7 @@ constexpr std::uint32_t fields_max = 32;
 constexpr std::uint32_t short_reply_fields = 6;
 constexpr std::uint32_t hello_fields = 10;
 constexpr std::uint32_t reply_fields = 10;
+constexpr std::uint32_t proof_fields = 3;
 
 /// Of a node that is ahead of us we need to know no more than that it knows what we do.
 group_level take_level(cursor& c, const char* field) {
@@ -29,6 +30,23 @@ codec::lineage take_lineage(cursor& c, const char* field) {
   l.group = raft::group_id{c.number(field)};
   l.number = c.number(field);
   return l;
+}
+
+std::string take_challenge(cursor& c, const char* field) {
+  const auto challenge = c.binary(field);
+  if (!challenge.empty() && challenge.size() != challenge_bytes) {
+    c.refuse(field, "must have 0 or " + std::to_string(challenge_bytes) + " bytes");
+  }
+  return std::string(challenge);
+}
+
+proof take_proof(cursor& c) {
+  proof taken;
+  c.array("proof", proof_fields, fields_max);
+  taken.challenge = take_challenge(c, "proof.challenge");
+  taken.digests = c.binary("proof.digests");
+  taken.level = take_level(c, "proof.level");
+  return taken;
 }
 
 hello take_hello(cursor& c) {
@@ -49,6 +67,8 @@ hello take_hello(cursor& c) {
   h.birth = c.number("hello.birth");
   h.level = take_level(c, "hello.level");
   h.lineage = take_lineage(c, "hello.lineage");
+  // A client has its credentials here, as text.
+  if (c.is_next(token_kind::binary)) h.challenge = take_challenge(c, "hello.challenge");
   return h;  // what a later version has added is not looked at
 }
 
@@ -85,7 +105,7 @@ std::string encode(const hello& h) {
   std::string out;
   string_sink sink{out};
   string_packer p(sink);
-  p.pack_array(hello_fields);
+  p.pack_array(hello_fields + (h.challenge ? 1U : 0U));
   p.pack_uint32(h.protocol);
   pack_text(p, cut_text(h.cluster, cluster_bytes_max));
   pack(p, h.node);
@@ -96,6 +116,7 @@ std::string encode(const hello& h) {
   p.pack_uint32(static_cast<std::uint32_t>(h.level));
   pack(p, h.lineage.group);
   p.pack_uint64(h.lineage.number);
+  if (h.challenge) pack_binary(p, *h.challenge);
   return out;
 }
 
@@ -120,12 +141,27 @@ std::string encode(const hello_reply& h) {
   return out;
 }
 
+std::string encode(const proof& sent) {
+  std::string out;
+  string_sink sink{out};
+  string_packer p(sink);
+  p.pack_array(proof_fields);
+  pack_binary(p, sent.challenge);
+  pack_binary(p, sent.digests);
+  p.pack_uint32(static_cast<std::uint32_t>(sent.level));
+  return out;
+}
+
 raft::expected<hello, decode_error> decode_hello(std::string_view body) {
   return decode_whole(body, "hello", hello_tokens_max, take_hello);
 }
 
 raft::expected<hello_reply, decode_error> decode_hello_reply(std::string_view body) {
   return decode_whole(body, "hello_reply", hello_tokens_max, take_hello_reply);
+}
+
+raft::expected<proof, decode_error> decode_proof(std::string_view body) {
+  return decode_whole(body, "proof", hello_tokens_max, take_proof);
 }
 
 }  // namespace troupe::codec

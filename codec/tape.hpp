@@ -64,6 +64,7 @@ class cursor {
   std::uint32_t array(const char* field, std::uint32_t min, std::uint32_t max);
   /// Takes a nil when one is next.
   bool nil();
+  [[nodiscard]] bool is_next(token_kind kind) const { return next_ != end_ && next_->kind == kind; }
 
   void refuse(const char* field, std::string why);
   [[nodiscard]] bool ok() const { return error_.what.empty(); }

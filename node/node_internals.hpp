@@ -20,6 +20,7 @@
 #include "groups/registry/replica_waker.hpp"
 #include "groups/requests/inbound_service.hpp"
 #include "node/disk_keeper.hpp"
+#include "node/node_protection.hpp"
 #include "node/node_simulator.hpp"
 #include "node/node_watchers.hpp"
 #include "node/stored_groups.hpp"
@@ -85,7 +86,7 @@ class node::internals : public groups::cluster_parts,
   std::set<std::string> dispensable;  ///< the groups that readiness ignores
   bool is_stop_called = false;
   std::shared_future<void> background_stop;  ///< valid if an own thread called stop() first
-  std::mutex backups_guard;  ///< of the next two; see backup/backup_services.hpp
+  std::mutex backups_guard;                  ///< of the next two; see backup/backup_services.hpp
   std::shared_ptr<groups::backup_services> backups;
   std::function<void()> stop_backups;
   std::shared_ptr<groups::local_backend> backend;
@@ -114,6 +115,7 @@ class node::internals : public groups::cluster_parts,
   raft::expected<std::unique_ptr<persistence::state_store>, persistence::status> open_states();
   [[nodiscard]] bool is_one_of_several() const;
   std::optional<start_failure> open_roster();
+  std::optional<start_failure> open_protection();
   std::optional<start_failure> listen();
   void start_stand_in(const std::string& name);
   /// Releases `turn`, a lock of adding_, before it waits.
@@ -146,6 +148,7 @@ class node::internals : public groups::cluster_parts,
   node_simulator* simulator_;
   std::unique_ptr<persistence::data_directory> directory_;
   std::shared_ptr<groups::peer_table> nodes_;
+  std::shared_ptr<groups::node_protection> protection_;
   persistence::copied_logs copied_;  ///< as found at the start
   /// Where others were when this node last ran, if the options say something else: either may be
   /// out of date.
@@ -161,7 +164,7 @@ class node::internals : public groups::cluster_parts,
 
   std::mutex adding_;  ///< keeps a stand-in from being added ahead of the real processor
   std::mutex updating_apps_;
-  std::mutex guard_;   ///< of what follows, and of the specs
+  std::mutex guard_;  ///< of what follows, and of the specs
   std::optional<groups::registry_actor> registry_;
   bool stopping_ = false;
   bool stopped_ = false;

@@ -17,6 +17,8 @@ namespace {
 constexpr int pings_per_timeout = 5;
 /// After this many rejections the reconnect backoff exceeds half a second.
 constexpr std::uint32_t rejections_before_transfer = 6;
+/// As when node::open() fails for the same reason.
+constexpr int exit_unprotected = 3;
 
 void log_if_fenced(const groups::node_facts& facts) {
   const auto rescuer = facts.nodes->fenced_by();
@@ -58,6 +60,7 @@ std::optional<start_failure> node::internals::listen() {
   l.connections_max = options.clients_max + actors::listener_options::members_room_max;
   l.clients_max = options.clients_max;
   l.tls = options.tls;
+  l.guard = protection_;
   l.hosts_of = [nodes = nodes_, last_met_at = last_met_at_,
                 at_start = nodes_->remembered()](raft::node_id n) {
     std::vector<std::string> hosts;
@@ -116,6 +119,7 @@ actors::peer_link_actor node::internals::link_to(raft::node_id peer,
   l.io = &io;
   if (simulator_ != nullptr) l.dial = std::bind_front(&node_simulator::dial, simulator_);
   l.tls = actors::for_dialing(options.tls);
+  l.guard = protection_;
   l.line = std::make_shared<actors::direct_line>();
   links->put_line(peer, l.line);
   // The link watches the peer for all groups, including quiesced ones: an unreachable node is
@@ -159,11 +163,14 @@ void node::internals::watch_handshakes(actors::peer_link_options& link) {
   };
   link.refused = [this, has_responded, peer](const codec::hello_reply& reply) {
     *has_responded = true;
+    if (const auto why = protection_->rejected_by(peer, reply)) give_up(*why, exit_unprotected);
     groups::adopt_level_of(*this, peer, reply);
     refused_by(peer, reply);
   };
   const auto tell_watchers = watchers.reporter_for(peer);
-  link.opened = [nodes = nodes_, events = link_changes, tell_watchers, peer](const auto& reply) {
+  link.opened = [nodes = nodes_, events = link_changes, protection = protection_, tell_watchers,
+                 peer](const auto& reply) {
+    protection->accepted_by(peer);
     nodes->connected(peer, reply.level);
     events->set_connected(peer, true);
     tell_watchers();

@@ -1,4 +1,4 @@
-// How a node opens its data directory: the log, the state and the stored peer table.
+// How a node opens its data directory: the log, the state and the small files.
 
 #include <algorithm>
 
@@ -201,6 +201,14 @@ std::optional<start_failure> node::internals::open_roster() {
         if (const auto to = running->get()) actors::send(*to, actors::woken{});
       });
   return std::nullopt;
+}
+
+std::optional<start_failure> node::internals::open_protection() {
+  protection_ = std::make_shared<groups::node_protection>(
+      options, nodes_, [this](const std::function<void()>& job) {
+        actors::spawn_blocking(*system_, [job] { job(); });
+      });
+  return protection_->open(log->has_history());
 }
 
 }  // namespace troupe

@@ -144,30 +144,79 @@ class peer_dialer::attempt : public std::enable_shared_from_this<peer_dialer::at
     });
   }
 
-  void say_hello(frame_connection& to) const {
+  void say_hello(frame_connection& to) {
     auto hello = options_.hello;
     if (options_.cluster_id) hello.lineage = options_.cluster_id();
     if (options_.level) hello.level = options_.level();
-    to.send(
-        codec::encode_frame(codec::frame_kind::hello, codec::encode(hello, options_.credentials)));
+    const bool has_secret = options_.guard && !options_.guard->secrets().empty();
+    if (options_.guard) hello.challenge = has_secret ? new_challenge() : std::string();
+    auto body = codec::encode(hello, options_.credentials);
+    to.send(codec::encode_frame(codec::frame_kind::hello, body));
+    proof_ = proof_result::unsupported;
+    transcript_.reset();
+    if (has_secret) transcript_ = proof_transcript{std::move(body), {}};
+  }
+
+  /// First the listener's challenge, then its digests.
+  void on_proof(const raft::bytes& body) {
+    const auto received = codec::decode_proof(body.view());
+    if (!received) return connection_->close("bad proof: " + received.error().what);
+    if (!transcript_ || received->challenge.empty() == transcript_->challenge.empty()) {
+      return connection_->close("unexpected proof");
+    }
+    if (transcript_->challenge.empty()) {
+      transcript_->challenge = received->challenge;
+      proof_ = proof_result::missing;
+      const auto own = make_proof(*options_.guard, prover::dialer, *transcript_);
+      return connection_->send(codec::encode_frame(codec::frame_kind::proof, codec::encode(own)));
+    }
+    if (is_valid_proof(*received, *options_.guard, prover::listener, *transcript_)) {
+      proof_ = proof_result::given;
+      proved_level_ = received->level;
+    }
+    transcript_.reset();
+  }
+
+  [[nodiscard]] bool is_trusted() const {
+    return !options_.guard || options_.guard->accepts(proof_);
+  }
+
+  /// The response is only reported. As a rejection, it could fence this node or raise its level.
+  void distrust(const codec::hello_reply& response) {
+    const auto why = response.code == error_code::ok ? proof_advice() : response.message;
+    if (response.code == error_code::refused && events_.refused) {
+      codec::hello_reply plain;
+      plain.code = response.code;
+      plain.message = why;
+      plain.cluster = response.cluster;
+      events_.refused(plain);
+    } else if (events_.tls_failed) {
+      events_.tls_failed("cannot connect to " + codec::join_address(options_.host, options_.port) +
+                         ": " + why);
+    }
+    connection_->close(why);
   }
 
   void on_frame(codec::frame_kind kind, raft::bytes body) {
     unanswered_ = 0;
     suspected_ = false;
     if (up_) {
+      if (!is_trusted()) return connection_->close(proof_advice());
       if (kind != codec::frame_kind::pong && events_.frame) events_.frame(kind, std::move(body));
       return;
     }
+    if (kind == codec::frame_kind::proof) return on_proof(body);
     if (kind != codec::frame_kind::hello_reply) return connection_->close("no hello reply");
     const auto answer = codec::decode_hello_reply(body.view());
     if (!answer) return connection_->close("bad hello reply: " + answer.error().what);
+    if (!is_trusted()) return distrust(*answer);
     if (answer->code != error_code::ok) {
       if (events_.refused) events_.refused(*answer);
       return connection_->close("rejected: " + answer->message);
     }
     if (events_.accept && !events_.accept(*answer))
       return connection_->close("unexpected node identity");
+    if (proof_ == proof_result::given) options_.guard->proved(options_.hello.target, proved_level_);
     up_ = true;
     was_reached_ = true;
     backoff_.reset();
@@ -244,10 +293,13 @@ class peer_dialer::attempt : public std::enable_shared_from_this<peer_dialer::at
   std::shared_ptr<tcp_socket> socket_;
   std::shared_ptr<frame_connection> connection_;
   std::uint64_t number_ = 0;
+  std::optional<proof_transcript> transcript_;  ///< while a proof is expected
+  proof_result proof_ = proof_result::unsupported;
+  codec::group_level proved_level_ = codec::group_level::level_0;
   std::chrono::milliseconds::rep unanswered_ = 0;  ///< pings since anything was heard
   bool suspected_ = false;
   bool up_ = false;
-  bool was_reached_ = false;  ///< by the last dialing: the next one goes to the same place
+  bool was_reached_ = false;   ///< by the last dialing: the next one goes to the same place
   bool is_elsewhere_ = false;  ///< the address in use is the original `or_at`
   bool stopped_ = false;
 };

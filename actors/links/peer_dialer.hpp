@@ -15,6 +15,7 @@
 #include "actors/links/direct_line.hpp"
 #include "actors/links/frame_connection.hpp"
 #include "actors/links/name_lookup.hpp"
+#include "actors/links/peer_proof.hpp"
 #include "codec/address.hpp"
 #include "codec/credentials.hpp"
 #include "codec/hello.hpp"
@@ -45,6 +46,7 @@ struct dialer_options {
   /// Whether the node is known to be at `host` and `port`. While it is, `or_at` is not used: a
   /// process there is a copy of the node.
   std::function<bool()> is_address_confirmed = [] { return false; };
+  std::shared_ptr<peer_guard> guard{};  ///< null for a client
 };
 
 /// Calls come from I/O threads, one after the other. `connection` counts up with each connection.
@@ -61,7 +63,7 @@ struct dialer_events {
   std::function<void(codec::frame_kind, raft::bytes)> frame;
   /// Connecting failed or the other side refused us; called for each attempt.
   std::function<void(const std::string& why)> failed;
-  /// Before `failed`, where TLS is the reason; `why` names the address.
+  /// Before `failed`, where TLS or a missing proof is the reason; `why` names the address.
   std::function<void(const std::string& why)> tls_failed{};
 };
 

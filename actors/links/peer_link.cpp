@@ -228,6 +228,7 @@ peer_link_actor::behavior_type make_link(self_pointer self, peer_link_options op
   dial.suspect_after = o.suspect_after;
   dial.silence_max = o.silence_max;
   dial.tls = o.tls;
+  dial.guard = o.guard;
   dial.cluster_id = o.cluster_id;
   dial.level = o.level;
   dial.line = o.line;

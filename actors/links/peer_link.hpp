@@ -64,6 +64,7 @@ struct peer_link_options {
   /// The connection is up: the link sends every request that it receives from now on, which is not
   /// yet so during `accept`. From an I/O thread, in order with `closed`.
   std::function<void(const codec::hello_reply&)> opened = [](const codec::hello_reply&) {};
+  std::shared_ptr<peer_guard> guard{};  ///< see peer_dialer
 };
 
 peer_link_actor spawn_peer_link(caf::actor_system& system, peer_link_options options);

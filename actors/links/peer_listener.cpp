@@ -153,8 +153,8 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
 
   void on_frame(codec::frame_kind kind, const raft::bytes& body) {
     heard_at_ = std::chrono::steady_clock::now();
-    if (!greeted_) return on_hello(kind, body);
-    if (!peer_.is_none() && !service_->heard(hello_)) {
+    if (!greeted_) return transcript_ ? on_proof(kind, body) : on_hello(kind, body);
+    if (!peer_.is_none() && (!is_trusted() || !service_->heard(hello_))) {
       return connection_->close("this process is no longer accepted");
     }
     switch (kind) {
@@ -176,13 +176,14 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
     const auto said = codec::decode_hello(body.view());
     if (!said) return connection_->close("bad hello: " + said.error().what);
     protocol_ = std::min(said->protocol, codec::protocol_version);
-    if (const auto why = tls_objection_to(*said); !why.empty()) return turn_away(said->node, why);
-    const auto mismatch = mismatch_of(*said);
-    if (!mismatch.empty()) {
-      if (!said->node.is_none()) service_->refused(*said, mismatch);
+    if (const auto why = tls_objection_to(*said); !why.empty()) {
+      return turn_away(said->node, error_code::refused, why);
+    }
+    if (!said->node.is_none()) return on_node_hello(*said, body);
+    if (const auto mismatch = mismatch_of(*said); !mismatch.empty()) {
       return greet(*said, {error_code::invalid_argument, mismatch, {}});
     }
-    if (!said->node.is_none() || !options_.check_client) return greet(*said, {});
+    if (!options_.check_client) return greet(*said, {});
     const auto by = codec::decode_credentials(body.view());
     if (!by) return connection_->close("bad hello: " + by.error().what);
     user_ = by->user;  // used only if the check succeeds
@@ -196,6 +197,47 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
                               self->greet(said, names_user ? error{} : refused);
                             });
                           });
+  }
+
+  void on_node_hello(const codec::hello& said, const raft::bytes& body) {
+    if (!said.challenge || !options_.guard) return greet_node(said);
+    proof_ = proof_result::missing;
+    if (said.challenge->empty()) return greet_node(said);
+    hello_ = said;
+    transcript_ = proof_transcript{std::string(body.view()), new_challenge()};
+    send_proof({.challenge = transcript_->challenge});
+  }
+
+  /// The dialer proves first, so that a stranger gets no digest against which to guess the secret.
+  void on_proof(codec::frame_kind kind, const raft::bytes& body) {
+    const auto transcript = std::exchange(transcript_, std::nullopt).value_or(proof_transcript{});
+    if (kind != codec::frame_kind::proof) return connection_->close("no proof");
+    const auto received = codec::decode_proof(body.view());
+    if (!received) return connection_->close("bad proof: " + received.error().what);
+    auto& guard = *options_.guard;
+    if (is_valid_proof(*received, guard, prover::dialer, transcript)) {
+      proof_ = proof_result::given;
+      send_proof(make_proof(guard, prover::listener, transcript));
+    }
+    greet_node(codec::hello(hello_));
+    if (greeted_ && proof_ == proof_result::given) guard.proved(peer_, received->level);
+  }
+
+  void send_proof(const codec::proof& own) {
+    connection_->send(codec::encode_frame(codec::frame_kind::proof, codec::encode(own)));
+  }
+
+  [[nodiscard]] bool is_trusted() const {
+    return !options_.guard || options_.guard->accepts(proof_);
+  }
+
+  void greet_node(const codec::hello& said) {
+    // Not `refused`: with TLS, a leader that gets that code transfers its leadership.
+    if (!is_trusted()) return turn_away(said.node, error_code::invalid_argument, proof_advice());
+    const auto mismatch = mismatch_of(said);
+    if (mismatch.empty()) return greet(said, {});
+    service_->refused(said, mismatch);
+    greet(said, {error_code::invalid_argument, mismatch, {}});
   }
 
   /// Answers a hello: with `refused`, unless that has code ok and nobody else objects.
@@ -246,9 +288,9 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   }
 
   /// It may be anybody: none of its words reach the log or an operator.
-  void turn_away(raft::node_id claimed, const std::string& why) {
+  void turn_away(raft::node_id claimed, error_code code, const std::string& why) {
     auto answer = without_identity();
-    answer.code = error_code::refused;
+    answer.code = code;
     answer.message = why;
     connection_->send(codec::encode_frame(codec::frame_kind::hello_reply, codec::encode(answer)));
     log_refusal(why);
@@ -276,8 +318,9 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
       return tls == nullptr && is_at_least(options_.tls, tls_mode::all) ? "clients must use TLS"
                                                                         : "";
     }
-    if (tls == nullptr)
-      return is_at_least(options_.tls, tls_mode::nodes) ? "nodes must use TLS" : "";
+    if (tls == nullptr) {
+      return is_at_least(options_.tls, tls_mode::nodes) ? std::string(tls_demand) : "";
+    }
     if (!tls->peer_has_certificate()) return "nodes must present a certificate";
     // By the address in its hello alone, any certificate of the authority would do for any node.
     const auto known = hosts_of(said.node);
@@ -382,6 +425,8 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   std::uint32_t protocol_ = codec::protocol_version;
   raft::node_id peer_;
   codec::hello hello_;
+  std::optional<proof_transcript> transcript_;  ///< while the dialer's proof is expected
+  proof_result proof_ = proof_result::unsupported;
   std::string user_;
   std::atomic<std::chrono::steady_clock::time_point> heard_at_{};
 

@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/links/peer_proof.hpp"
 #include "actors/queue_table.hpp"
 #include "actors/tls/settings.hpp"
 #include "codec/credentials.hpp"
@@ -93,6 +94,7 @@ struct listener_options {
   /// hello_reply::rescue for a node of this cluster's name that is rejected.
   std::function<std::string(const codec::hello&)> rescue_notice_for{};
   std::shared_ptr<queue_table> queues = std::make_shared<queue_table>();
+  std::shared_ptr<peer_guard> guard{};  ///< null: nodes need no proof, and get none
 };
 
 class peer_listener {

@@ -109,7 +109,9 @@ void member_reports::report(const node_status& status) {
 
 void member_reports::report_to(const known_server& server, std::string body) {
   outgoing_request r{server.address, report_target, {}, std::move(body), options_.tls};
-  if (!options_.identity.first.empty()) r.headers.push_back(options_.identity);
+  if (!options_.identity.first.empty() && options_.is_connected(server.node)) {
+    r.headers.push_back(options_.identity);
+  }
   post_json(io_, names_, std::move(r), options_.patience,
             [self = shared_from_this(), node = server.node](const incoming_answer& a) {
               if (a.what == incoming_answer::outcome::answered && a.status == 200) {

@@ -37,6 +37,8 @@ struct member_report_options {
   std::chrono::milliseconds interval{2'000};
   std::chrono::milliseconds patience{3'000};  ///< for an answer
   actors::tls_ptr tls{};                      ///< of this node; null: no TLS
+  /// Only such a node is sent `identity`: any process may have taken the port of one that is down.
+  std::function<bool(raft::node_id)> is_connected = [](raft::node_id) { return true; };
 };
 
 class member_reports : public std::enable_shared_from_this<member_reports> {

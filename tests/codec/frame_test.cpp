@@ -37,7 +37,7 @@ TEST_CASE("the bytes of a frame are what they have always been") {
 }
 
 TEST_CASE("every kind of frame is accepted with the body that it was made for") {
-  for (int kind = 1; kind <= 7; ++kind) {
+  for (int kind = 1; kind <= 8; ++kind) {
     const auto k = static_cast<frame_kind>(kind);
     const std::string body = codec::body_bytes_max_of(k) == 0 ? "" : "body";
     const std::string frame = codec::encode_frame(k, body);
@@ -73,7 +73,7 @@ TEST_CASE("a refused header names its field") {
   CHECK(with(0, 'G') == "frame magic: must be 0x5472");
   CHECK(with(2, 2) == "frame version: 2, must be 1");
   CHECK(with(3, 0) == "frame kind: 0 is unknown");
-  CHECK(with(3, 8) == "frame kind: 8 is unknown");
+  CHECK(with(3, 9) == "frame kind: 9 is unknown");
   CHECK(with(4, 0xff) == "frame body length: 4278190084, at most 33554432 for kind 4");
   CHECK(verdict_on(good.substr(0, 15)) == "frame header: 15 bytes, must be 16");
 }

@@ -112,6 +112,25 @@ TEST_CASE("a rescue notice is one more field of a rejection, and only if there i
   CHECK_FALSE(codec::decode_rescue_notice(samples::from_hex("92 92 01 0b 91 92 02 00")));
 }
 
+TEST_CASE("a node's challenge is an eleventh field, of 0 or 16 bytes") {
+  const auto plain = codec::encode(node_hello()).substr(1);
+  auto hello = node_hello();
+  hello.challenge = "";
+  CHECK(codec::encode(hello) == samples::from_hex("9b") + plain + samples::from_hex("c4 00"));
+  CHECK(codec::decode_hello(codec::encode(hello)).value() == hello);
+  hello.challenge = std::string(codec::challenge_bytes, 'c');
+  CHECK(codec::decode_hello(codec::encode(hello)).value() == hello);
+  hello.challenge = "short";
+  CHECK(refusal_of(codec::encode(hello)) == "hello.challenge: must have 0 or 16 bytes");
+}
+
+TEST_CASE("a proof has a challenge, digests and a level") {
+  const codec::proof proof{.digests = "ab", .level = codec::group_level::level_1};
+  CHECK(codec::encode(proof) == samples::from_hex("93 c4 00 c4 02 61 62 01"));
+  CHECK(codec::decode_proof(codec::encode(proof)).value() == proof);
+  CHECK_FALSE(codec::decode_proof(samples::from_hex("93 c4 01 61 c4 00 00")));
+}
+
 TEST_CASE("whoever knows later levels counts as knowing ours") {
   const auto hello = codec::decode_hello(samples::from_hex("9a 03 a0 00 00 00 a0 05 7f 00 00"));
   REQUIRE(hello);

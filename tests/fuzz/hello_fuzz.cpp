@@ -13,6 +13,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const auto encode = [](const auto& h) { return codec::encode(h); };
   if (form == fuzz::hello_form::hello) {
     fuzz::demand_form(rest, codec::decode_hello, encode);
+    fuzz::demand_form(rest, codec::decode_proof, encode);
     if (const auto by = codec::decode_credentials(rest)) {
       fuzz::demand(
           codec::decode_credentials(codec::encode(codec::hello{}, *by))->secret == by->secret,

@@ -28,7 +28,7 @@ MAY_DIFFER = """config node-id members join begin-incomplete data-dir listen htt
     health-probes-max health-probes-per-host-max push-subscriptions-max tls-certificate tls-key
     tls-public-certificate tls-public-key tls-public-authority zone weight node-log-mib-max
     tls-authority threads client-memory-mib-max log-level log-format log-file help
-    http-hosts http-origins version""".split()
+    http-hosts http-origins auth-identity-previous version""".split()
 
 
 class DoctorAdviceTest(unittest.TestCase):
@@ -211,7 +211,7 @@ class DoctorAdviceTest(unittest.TestCase):
 
     def test_settings_differ(self):
         *_, third = self.begin(3, AUTH)
-        self.restart(third, [])
+        self.restart(third, ["--auth=false", *AUTH[1:]])
         self.assertIn("restart node 3 with --auth and", self.advice("setting: --auth is false"))
         self.assertEqual(third.get_json("/admin/v1/settings")["fingerprints"], {})
 
@@ -219,7 +219,8 @@ class DoctorAdviceTest(unittest.TestCase):
         self.cluster.wait_ready()
         self.assertIn("--auth-token-key of node 1", self.advice(f"setting: {third.http_address}"))
 
-        self.restart(third, [*AUTH[:-1], "second-secret", "--lease-reads", "--heartbeat-ms", "50"])
+        self.restart(third, [*AUTH[:-1], "second-secret", "--auth-identity-previous", AUTH[-1],
+                             "--lease-reads", "--heartbeat-ms", "50"])
         self.cluster.wait_ready()
         self.assertIn("restart node 3 with the --auth-identity-value of nodes 1, 2",
                       self.advice("setting: --auth-identity-value"))

@@ -13,6 +13,7 @@ from waiting import wait_until
 
 AUTH = ("--auth", "--auth-clients", "--auth-token-key", "c2VjcmV0" * 6,
         "--auth-identity-key", "Troupe-Server", "--auth-identity-value", "swordfish")
+AUTH_OFF = ("--auth=false", *AUTH[2:])
 
 
 def logged(node, text):
@@ -89,10 +90,10 @@ class TlsChangesTest(unittest.TestCase):
         cluster.start()
         puts = Puts(cluster.nodes, "k", threads=2)
         self.addCleanup(puts.stop)
-        for mode in ("accept", "dial", "all", "dial", "accept", None):
+        for mode in ("accept", "dial", "all", "dial", "accept", "off"):
             for node in cluster.nodes:
                 node.tls = trusting(authority) if mode in ("dial", "all") else None
-                restart(node, *(flags_of(node, mode) if mode else ()))
+                restart(node, *(flags_of(node, mode) if mode != "off" else ["--tls-mode=off"]))
                 writes = len(puts.acknowledged)
                 wait_until(lambda: len(puts.acknowledged) > writes + 20, "more writes")
         puts.stop()
@@ -110,11 +111,11 @@ class TlsChangesTest(unittest.TestCase):
         made = ctl(first.http_address, *tls, "user", "first-admin", stdin=b"secret")
         self.assertEqual(made.returncode, 0, made.stderr)
         token = ctl(first.http_address, *tls, "login", "nacos", stdin=b"secret").stdout.strip()
-        for flags, nodes in ((AUTH, cluster.nodes[1:]), ((), cluster.nodes)):
+        for flags, nodes in ((AUTH, cluster.nodes[1:]), (AUTH_OFF, cluster.nodes)):
             for node in nodes:
                 restart(node, *flags)
                 anonymous = ctl(node.http_address, *tls, "kv", "put", "a", "1")
-                self.assertEqual(anonymous.returncode, 1 if flags else 0)
+                self.assertEqual(anonymous.returncode, 1 if flags == AUTH else 0)
                 for asked in cluster.nodes:
                     ctl_json(asked.http_address, *tls, "--token", token, "kv", "put", "a", "1")
 
