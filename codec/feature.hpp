@@ -102,6 +102,8 @@ enum class feature : std::uint8_t {
   lasting_positions = 6,
   /// The reply to an operator's deletion says whether the actor existed.
   deletion_reports = 7,
+  /// A new actor or run deletes the events of the previous one with its key.
+  own_events = 8,
 
   // ---- workers ----------------------------------------------------------------------------------
   /// A worker app keeps its earlier versions and who declared them, and an operator can go back.
@@ -185,6 +187,11 @@ enum class feature : std::uint8_t {
   narrow_permissions = 4,
   /// A permission can allow the commands or queries of a kind's groups.
   group_permissions = 7,
+  /// The accounts record their history and what an import wrote, so that neither a restore nor an
+  /// import undoes a later change.
+  account_history = 8,
+  /// The cluster records that it is protected, and its peers prove the identity secret.
+  recorded_protection = 8,
 
   // ---- Nacos ------------------------------------------------------------------------------------
   /// The group itself checks the conditions of a registration, so a node need not catch up first.
