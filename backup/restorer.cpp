@@ -421,7 +421,10 @@ raft::expected<restore_progress, error> restorer::begin(wanted_restore wanted) {
   if (!wanted_.replace) {
     for (const auto& group : *created) absent_.insert(group.name);
   }
-  if (repeats_failed) first_plan_.earlier = last->groups;
+  if (repeats_failed) {
+    first_plan_.earlier = last->groups;
+    first_plan_.with_kept_accounts = last->with_kept_accounts;
+  }
   if (placed_) placed_->set_groups(wanted_.groups);
   resharded_ = std::move(resharded);
   progress_ = {restore_state::receiving, wanted_.backup, wanted_.groups.size(), 0, {},

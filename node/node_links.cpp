@@ -179,8 +179,10 @@ void node::internals::watch_handshakes(actors::peer_link_options& link) {
     nodes->disconnected(peer);
     events->set_connected(peer, false);
   };
-  link.attempt_ended = [nodes = nodes_, has_responded, tell_watchers, peer] {
+  link.attempt_ended = [nodes = nodes_, protection = protection_, has_responded, tell_watchers,
+                        peer] {
     if (!std::exchange(*has_responded, false)) nodes->reached(peer, reach::unreachable);
+    protection->review();
     tell_watchers();
   };
 }

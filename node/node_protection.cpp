@@ -120,13 +120,23 @@ std::optional<start_failure> node_protection::open(bool has_history) {
 
 bool node_protection::have_all_proved() const {
   const auto members = nodes_->remembered();
+  const auto reaches = nodes_->reaches(peer_table::clock::now());
   const std::lock_guard lock(guard_);
-  return std::ranges::all_of(members, [this](const auto& each) {
-    const auto& [id, known] = each;
+  std::size_t proved = 1;  // this node
+  std::size_t down = 0;
+  for (const auto& [id, known] : members) {
     // A node that is only listed in the options has never taken part.
-    const bool takes_part = !known.removed && (known.birth != 0 || known.added != 0);
-    return id == self_ || !takes_part || proved_.contains(id);
-  });
+    if (id == self_ || known.removed || (known.birth == 0 && known.added == 0)) continue;
+    if (proved_.contains(id)) {
+      ++proved;
+      continue;
+    }
+    const auto found = reaches.find(id);
+    if (found == reaches.end() || found->second != reach::unreachable) return false;
+    ++down;
+  }
+  // A member that is down must not keep a protected majority open.
+  return proved > down;
 }
 
 void node_protection::review() {
@@ -137,7 +147,7 @@ void node_protection::review() {
     if (!written.ok()) {
       return actors::log_warning("cannot record the protection: {}", written.message());
     }
-    actors::log_info("all nodes have proved the identity secret; it is required from now on");
+    actors::log_info("all running nodes have proved the identity secret, so it is now required");
   });
 }
 

@@ -11,6 +11,7 @@
 
 #include "actors/contained.hpp"
 #include "actors/links/memory_budget.hpp"
+#include "actors/logging.hpp"
 #include "http/actors/actor_calls.hpp"
 #include "http/actors/app_request.hpp"
 #include "http/actors/batch_lines.hpp"
@@ -334,7 +335,9 @@ class line_exchange final : public batched_call,
     try {
       work();
     } catch (const std::exception& e) {
-      respond(answer_of(500, "internal", end_user() ? "an unexpected exception" : e.what()));
+      if (user().empty() && !end_user()) return respond(answer_of(500, "internal", e.what()));
+      actors::log_warning("a call of a batch failed: {}", e.what());
+      respond(answer_of(500, "internal", "an unexpected exception; see the node's log"));
     }
   }
 

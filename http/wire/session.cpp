@@ -329,9 +329,9 @@ class session final : public connection, public std::enable_shared_from_this<ses
   bool is_chunking_ = false;
   std::string remote_;
   std::string_view allowed_origin_;  ///< of the current request
-  std::uint64_t calls_ = 0;     ///< answered so far
-  std::function<void()> gone_;  ///< of the call in work
-  std::shared_ptr<void> mark_;  ///< see exchange::mark_connection()
+  std::uint64_t calls_ = 0;          ///< answered so far
+  std::function<void()> gone_;       ///< of the call in work
+  std::shared_ptr<void> mark_;       ///< see exchange::mark_connection()
 };
 
 class session::call final : public exchange,
@@ -446,7 +446,9 @@ class session::call final : public exchange,
     try {
       work();
     } catch (const std::exception& e) {
-      if (!end_user() && !is_from_outsider()) return respond(internal_failure(e.what()));
+      if (user().empty() && !end_user() && !is_from_outsider()) {
+        return respond(internal_failure(e.what()));
+      }
       // Its text may quote anything.
       actors::log_warning("{} failed: {}", name(), e.what());
       respond(internal_failure("an unexpected exception; see the node's log"));

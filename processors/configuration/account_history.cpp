@@ -52,13 +52,14 @@ auto user_rows_in(const rows_by_key& rows) {
 /// For accounts without an ID, where the salted hashes must tell: a backup of these accounts has
 /// each password that was set before it.
 bool has_earlier_passwords(const rows_by_key& before, const persistence::saved_rows& saved) {
-  const auto went_back = number_in_row(before, went_back_key);
+  const auto changed = history_in(before).changed;
   return std::ranges::all_of(user_rows_in(before), [&](const auto& row) {
     const auto record = decode_record(row.second);
     const auto found = saved.rows.find(row.first);
+    // A later restore has set this password, and the accounts have changed or gone back since.
+    const auto restored = number_in_row(before, restore_key(row.first.substr(1)));
     return (record && record->revision > saved.at) ||
-           (went_back != 0 &&
-            number_in_row(before, restore_key(row.first.substr(1))) == went_back) ||
+           (restored > saved.at.value() && restored <= changed) ||
            (found != saved.rows.end() && found->second == row.second);
   });
 }

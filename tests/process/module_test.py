@@ -114,6 +114,9 @@ class ModuleTest(unittest.TestCase):
         self.assertEqual(statuses("PUT", "/shop/note", b"100%"), [403, 403, 200])
         seen = request(node, "POST", "/shop/user", b"", {"Authorization": "Bearer " + user})
         self.assertEqual(seen.body, b"ann")
+        thrown = request(node, "GET", "/shop/throw", None, {"Authorization": "Bearer " + admin})
+        self.assertEqual(thrown.status, 500)
+        self.assertNotIn(b"bug", thrown.body)
 
         self.ctl("--token", admin, "role", "grant", "service", "ann")
         self.ctl("--token", admin, "permission", "grant", "service", "@group:tenant:acme", "query")

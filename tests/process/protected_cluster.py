@@ -8,7 +8,7 @@ from waiting import PATIENCE_S, wait_until
 
 SECRET = "swordfish"
 HEADER = "Troupe-Server"
-ALL_PROVED = "all nodes have proved the identity secret"
+ALL_PROVED = "all running nodes have proved the identity secret"
 
 
 def secrets(identity=SECRET, token_key="QUJD" * 16):

@@ -102,6 +102,17 @@ class MissingProtectionTest(ProtectedClusterCase):
         self.assertEqual(third.process.wait(PATIENCE_S), 3)
         self.assertIn("--auth ", third.log_tail(3))
 
+    def test_a_member_that_was_down_when_auth_was_turned_on_cannot_return_without_it(self):
+        first, second, third = self.begin(self.enterContext(Cluster()))
+        third.kill()
+        for node in (first, second):
+            self.restart(node, AUTH)
+        for node in (first, second):
+            self.wait_logged(node, ALL_PROVED)
+        self.restart(third, [])
+        self.assertEqual(third.process.wait(PATIENCE_S), 3)
+        self.assertIn("--auth ", third.log_tail(3))
+
     def test_one_node_that_is_protected_too_early_stops_no_other(self):
         cluster = self.enterContext(Cluster())
         *others, third = self.begin(cluster)

@@ -5,6 +5,7 @@
 
 #include "processors/accounts.hpp"
 #include "processors/configuration/import_marks.hpp"
+#include "processors/fixed_width.hpp"
 #include "tests/processors/applied_group.hpp"
 
 namespace account_history_test {
@@ -72,6 +73,27 @@ TEST_CASE("a restore keeps accounts that descend from the backup's, and replaces
   REQUIRE(own.apply(auth::encode(auth::role_command{auth::verb_role_add, "dev", "nacos"})).success);
   const auto wednesday = of(own);
   CHECK(data_of(restored(restored({}, tuesday), wednesday)) == wednesday.rows);
+}
+
+TEST_CASE("accounts from a backup without a history stay once they have changed") {
+  cluster_accounts own;
+  const auto without_history = [&own] {
+    auto saved = own.saved();
+    saved.rows.erase("a");
+    return saved;
+  };
+  own.user(auth::verb_user_admin, "nacos", 'a');
+  own.user(auth::verb_user_add, "ann", 'b');
+  const auto monday = without_history();
+  own.user(auth::verb_user_update, "nacos", 'c');
+  const auto tuesday = without_history();
+
+  auto changed = restored({}, monday);
+  REQUIRE(changed.erase("uann") == 1);
+  processors::append_fixed(changed["a"], 0);
+  processors::append_fixed(changed["a"], 1'001);
+  CHECK_FALSE(restored(changed, tuesday).contains("uann"));
+  CHECK(restored(changed, tuesday, true).contains("uann"));
 }
 
 TEST_CASE("below level 8, accounts have no history and reject import marks") {
