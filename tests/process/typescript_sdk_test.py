@@ -23,7 +23,7 @@ from waiting import wait_until
 
 IMPORTS = """
 import assert from "node:assert/strict";
-import { actor, App, attempt, Client, Reject, workflow } from "troupe";
+import { actor, App, attempt, Client, Reject, StepTimeout, workflow } from "troupe";
 import { explore, Simulation, TestCluster } from "troupe/testing";
 import * as z from "zod";
 declare const hotels: { reserve(key: string): Promise<string>; release(id: string): Promise<void> };
