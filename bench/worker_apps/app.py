@@ -6,7 +6,7 @@ from datetime import timedelta
 
 import troupe
 
-app = troupe.App("bench", cancellation="interrupt")
+app = troupe.App("bench")
 
 
 @app.actor(name="counter")

@@ -20,12 +20,12 @@ async def work(tenant: str, seconds: float, is_serial: bool) -> None:
         print(tenant, began, time.time(), file=steps)
 
 
-@app.workflow(shard_separator=":", step_timeout=timedelta(seconds=5), cancellation="stop")
+@app.workflow(shard_separator=":", step_timeout=timedelta(seconds=5))
 async def serial(w: troupe.Workflow, tenant: str, seconds: float) -> None:
     await w.step("work", work, tenant, seconds, True)
 
 
-@app.workflow(shard_separator=":", cancellation="stop")
+@app.workflow(shard_separator=":")
 async def waiting(w: troupe.Workflow, tenant: str, seconds: float) -> None:
     await w.step("work", work, tenant, seconds, False)
 

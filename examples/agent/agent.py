@@ -88,7 +88,7 @@ class Chat:
         return View(first, messages, self.run, self.pending)
 
 
-@app.workflow(signals=[Decision], cancellation="strict")
+@app.workflow(signals=[Decision])
 async def reply(w: troupe.Workflow, chat: str) -> None:
     try:
         last = Message("assistant", await converse(w, chat))

@@ -12,7 +12,7 @@ def charge(customer: str, cents: int) -> None:
     print("charge", customer, cents, troupe.attempt().key, flush=True)  # may repeat, with this key
 
 
-@app.workflow(cancellation="strict")
+@app.workflow
 async def subscription(w: troupe.Workflow, cents: int) -> str:
     due = w.now
     while True:

@@ -22,7 +22,7 @@ async def publish_text(ctx: RunContext[str], events: AsyncIterable[AgentStreamEv
                 troupe.attempt().publish(text)
 
 
-app = troupe.App("helpdesk", cancellation="strict")
+app = troupe.App("helpdesk")
 durability = TroupeDurability(event_stream_handler=publish_text)
 agent = Agent[str, str | DeferredToolRequests](
     MODEL, name="support", deps_type=str, output_type=[str, DeferredToolRequests],

@@ -27,7 +27,7 @@ class Approve:
     ok: bool
 
 
-@app.workflow(signals=[Approve], cancellation="strict")
+@app.workflow(signals=[Approve])
 async def booking(w: troupe.Workflow, guest: str, cents: int) -> str:
     for what in (f"flight for {guest}", f"hotel for {guest}"):
         await w.step("reserve", agency, "reserve", what).undo(agency, "release", what)

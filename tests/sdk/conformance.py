@@ -216,10 +216,18 @@ class ActorsTest(Case):
 
     def test_a_failed_item_changes_nothing_for_the_next_one_of_its_turn(self):
         self.counter.submit("wait", ms=300)
-        for name, params in (("take", {"by": 9}), ("add", {}), ("fail", {}), ("add", {})):
+        for name, params in (("take", {"by": 9}), ("add", {}), ("take", {"by": 9}), ("add", {})):
             self.counter.submit(name, **params)
         self.assertEqual(self.counter.call("add"), 4)
         self.assertEqual(self.counter.events(), [{"count": 2}, {"count": 3}, {"count": 4}])
+
+    def test_an_exception_that_no_caller_waits_for_keeps_its_item_and_is_shown(self):
+        self.counter.submit("fail")
+        self.counter.submit("add")
+        wait_until(lambda: "boom" in json.dumps(request("GET", self.counter.path)[1]),
+                   "the actor shows the exception")
+        self.counter.wait_for_pending('"fail".*"add"')
+        self.counter.control("purge")
 
     def test_the_caller_gets_the_text_of_a_rejection_or_exception(self):
         status, error = self.counter.post("take", {"by": 1})
@@ -384,9 +392,10 @@ class WorkflowsTest(Case):
                          [("running", ""), ("completed", "")])
 
     def test_only_the_same_input_may_start_a_run_again(self):
-        run = started("Sum", count=1)
+        run = Actor("Sum")
+        self.assertEqual(run.call("start", count=1), {"started": True})
         run.reaches("completed")
-        self.assertEqual(run.post("start", {"count": 1}), (200, None))
+        self.assertEqual(run.call("start", count=1), {"started": False})
         self.assertEqual(run.post("start", {"count": 2})[0], 422)
 
     def test_the_reason_says_why_a_run_refuses_a_command(self):
@@ -434,27 +443,27 @@ class WorkflowsTest(Case):
                              ("the run was cancelled", True))
         self.assertEqual(child.steps("name", "state")[-1], ("undo", "completed"))
 
-    def test_a_child_whose_key_is_taken_fails(self):
+    def test_a_child_whose_key_is_taken_makes_the_run_stuck(self):
         run = Actor("Guardian")
         Actor("Approval", f"{run.key}.child").call("start", timeout_ms=HOUR_MS)
         run.call("start")
-        self.assertIn("already exists", run.reaches("failed")["error"])
+        self.assertIn("already exists", run.reaches("stuck")["error"])
 
-    def test_a_child_that_starts_while_a_cancellation_is_pending_is_cancelled(self):
+    def test_a_run_that_is_cancelled_while_it_is_stuck_starts_no_child(self):
         run = self.reading("throw", "Guardian")
         run.reaches("stuck")
-        run.call("cancel")
         self.write("fixed")
-        run.call("resume")
-        for each in (run, Actor("Approval", f"{run.key}.child")):
-            self.assertEqual(each.reaches("failed")["error"], "the run was cancelled")
+        run.call("cancel")
+        self.assertEqual(run.reaches("failed")["error"], "the run was cancelled")
+        self.assertEqual(Actor("Approval", f"{run.key}.child").call("status")["phase"], "")
 
-    def test_deleting_a_child_fails_its_step(self):
+    def test_deleting_a_child_makes_its_parent_stuck(self):
         run = started("Guardian")
         child = Actor("Approval", f"{run.key}.child")
         child.reaches("running")
         child.control("delete")
-        self.assertEqual(run.reaches("failed")["error"], f"run {child.path} was deleted")
+        self.assertIn(f"has not succeeded: run {child.path} was deleted",
+                      run.reaches("stuck")["error"])
 
     def test_resume_fetches_the_purged_result_of_a_child(self):
         run = started("Guardian")
@@ -483,7 +492,7 @@ class WorkflowsTest(Case):
         run = started("Loop", left=3)
         status = run.reaches("completed")
         self.assertEqual((status["result"], status["steps"]), ("done", 0))
-        self.assertEqual(run.post("start", {"left": 3}), (200, None))
+        self.assertEqual(run.call("start", left=3), {"started": False})
 
     def test_an_uncertain_step_makes_the_run_stuck_and_resumes_with_its_key(self):
         run = self.reading("throw")
@@ -517,10 +526,24 @@ class WorkflowsTest(Case):
         self.assertEqual(run.reaches("completed")["result"], "fixed")
         Actor("Counter", run.key).wait_for("count", 1)
 
-    def test_the_default_cancellation_spares_a_step_which_another_worker_repeats(self):
+    def test_resume_repeats_a_rejected_undo_step_with_a_new_key(self):
+        orders = self.file.with_suffix(".undo_b")
+        orders.write_text("reject")
+        run = started("Saga", path=str(self.file))
+        wait_until(lambda: run.call("status")["steps"] == 3, "it waits for its signal")
+        run.call("cancel")
+        run.reaches("stuck")
+        orders.unlink()
+        run.call("resume")
+        status = run.reaches("failed")
+        self.assertEqual((status["error"], status["undone"]), ("the run was cancelled", True))
+        log = [line.split() for line in self.file.with_suffix(".log").read_text().splitlines()]
+        self.assertEqual([name for _, _, name in log], "a b undo_b undo_b undo_a".split())
+        self.assertEqual(len({key for _, key, _ in log}), 5)
+
+    def test_another_worker_repeats_a_lost_step_with_its_key(self):
         run = self.reading("hang")
         lines_of(self.file.with_suffix(".log"))
-        run.call("cancel")
         self.write("finished")
         other = replace_worker()
         self.assertEqual(run.reaches("completed")["result"], "finished")
@@ -558,9 +581,11 @@ SCENARIOS = {
         "a b undo_a"),
     "a_cancellation_ends_retries_and_undoes_the_uncertain_step": Scenario(
         "Saga", "a=throw", "logged a, send cancel", "failed", CANCELLED, "a undo_a", False),
-    "a_rejected_undo_step_does_not_stop_the_others": Scenario(
-        "Saga", "undo_b=reject", "steps 3, send cancel", "failed",
-        r"step 4 \(effect (undo b|work)\) failed: declined", "a b undo_b undo_a"),
+    "a_rejected_undo_step_makes_the_run_stuck_before_the_others": Scenario(
+        "Saga", "undo_b=reject", "steps 3, send cancel", "stuck",
+        r"step 5 \(effect (undo b|work)\) has not succeeded: declined", "a b undo_b"),
+    "a_run_that_is_cancelled_during_its_last_step_completes": Scenario(
+        "Once", "a=hold", "logged a, send cancel, order a=go", "completed", "a", "a"),
     "another_worker_continues_undoing": Scenario(
         "Saga", "undo_b=hold", "steps 3, send cancel, logged undo_b, kill, order undo_b=go",
         "failed", CANCELLED, "a b undo_b undo_b undo_a"),

@@ -6,7 +6,7 @@ from datetime import timedelta
 
 import troupe
 
-app = troupe.App("trips", shards=2)
+app = troupe.App("trips", version=int(os.environ["APP_VERSION"]), shards=2)
 
 
 @app.actor(name="ledger")

@@ -65,7 +65,7 @@ class UpgradeTest(unittest.TestCase):
         ready = self.directory / uuid.uuid4().hex
         log = ready.with_suffix(".log")
         variables |= {"PATH": os.environ["PATH"], "TROUPE_ENDPOINTS": self.cluster.endpoints(),
-                      "TROUPE_READY_FILE": str(ready)}
+                      "TROUPE_READY_FILE": str(ready), "APP_VERSION": "1" if is_released else "2"}
         with (self.directory / "attempts").open("ab") as attempts, log.open("wb") as errors:
             worker = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", *command], env=variables,
                                       stdout=attempts, stderr=errors)
@@ -164,12 +164,11 @@ class UpgradeTest(unittest.TestCase):
             wait_for_level(self.cluster.nodes)
         for run in self.parked[:6]:
             self.finish(run)
-        for worker in workers:
-            with self.load():
+        with self.load():  # The new SDK needs a new version, which replaces the released workers.
+            self.assertEqual([worker.poll() for worker in workers], [None, None])
+            for _ in workers:
                 self.start_worker(is_released=False)
-                self.assertIsNone(worker.poll())
-                worker.terminate()
-                self.assertEqual(worker.wait(PATIENCE_S), 0)
+            self.assertEqual([worker.wait(PATIENCE_S) for worker in workers], [0, 0])
         for run in self.parked[6:]:
             self.finish(run)
         self.check_runs()

@@ -15,7 +15,7 @@ def charge(invoice: str, cents: int) -> bool:
     return post_charge(invoice, cents, troupe.attempt().key)
 
 
-@app.workflow(cancellation="strict")
+@app.workflow
 async def invoice(w: troupe.Workflow, cents: int) -> str:
     return "paid" if await w.step("charge", charge, w.key, cents) else "declined"
 

@@ -2,7 +2,7 @@
 
 import troupe
 
-app = troupe.App("reports", cancellation="strict")
+app = troupe.App("reports")
 
 
 @app.workflow

@@ -20,7 +20,7 @@ class Balance:  # the stock of an item, or the credit of a buyer
         self.left -= amount
 
 
-@app.workflow(cancellation="strict")
+@app.workflow
 async def order(w: troupe.Workflow, item: str, buyer: str, price: int) -> None:
     for key, amount in (f"stock:{item}", 1), (f"credit:{buyer}", price):
         await w.call(Balance, key, Balance.take, amount).undo(Balance, key, Balance.add, amount)

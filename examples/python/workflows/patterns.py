@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import troupe
 
-app = troupe.App("patterns", cancellation="strict")
+app = troupe.App("patterns")
 
 
 def ship(item: str) -> str:

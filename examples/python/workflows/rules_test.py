@@ -1,4 +1,4 @@
-"""Each wrong workflow fails as docs/concepts/workflow-rules.md says, and each right one works."""
+"""Each wrong workflow fails as docs/concepts/replay.md says, and each right one works."""
 
 from datetime import timedelta
 
@@ -13,7 +13,7 @@ HOUR = timedelta(hours=1)
 
 
 def deployed(function, version=1):
-    app = troupe.App("rules", version=version, cancellation="strict")
+    app = troupe.App("rules", version=version)
     return app, app.workflow(name="example")(function)
 
 

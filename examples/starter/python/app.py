@@ -5,8 +5,7 @@ from datetime import timedelta
 
 import troupe
 
-# With "strict", a run is either done or undone: one that is cancelled or fails undoes its steps.
-app = troupe.App("starter", cancellation="strict")
+app = troupe.App("starter")
 
 
 @app.actor
@@ -53,7 +52,8 @@ async def order(w: troupe.Workflow, item: str) -> str:
     except troupe.StepTimeout:
         # This fails the run, and the undo step above then returns the item.
         raise troupe.StepFailed("not confirmed") from None
-    return await w.step("ship", ship, item, confirmed.address)
+    with w.shielded():  # Shipping has no undo step, so from here on it is too late to cancel.
+        return await w.step("ship", ship, item, confirmed.address)
 
 
 if __name__ == "__main__":

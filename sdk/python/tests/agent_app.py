@@ -15,7 +15,7 @@ def pay(name: str) -> str:
         return response.read().decode()
 
 
-app = troupe.App("agents", cancellation="stop")
+app = troupe.App("agents")
 agent = Agent("openai-chat:mock", name="a", tools=[pay], capabilities=[TroupeDurability()],
               defer_model_check=True)
 

@@ -178,8 +178,9 @@ async def approval(w: troupe.Workflow, timeout_ms: int) -> str:
         return "approved" if (await w.signal(Approve).within(timeout_ms * MS)).ok else "denied"
     except troupe.StepTimeout:
         return "timed out"
-    except troupe.Cancelled:
-        await w.step("undo", int)
+    except troupe.RunCancelled:
+        with w.shielded():
+            await w.step("undo", int)
         raise
 
 
@@ -285,7 +286,7 @@ def start_undoable(w: troupe.Workflow, path: str, name: str) -> troupe.Step[str]
     return start_work(w, path, name).undo_options(**QUICKLY).undo(work, path, f"undo_{name}")
 
 
-@app.workflow(name="Saga", signals=[Approve], cancellation="stop")
+@app.workflow(name="Saga", signals=[Approve])
 async def saga(w: troupe.Workflow, path: str) -> str:
     for name in "ab":
         await start_undoable(w, path, name)
@@ -293,7 +294,7 @@ async def saga(w: troupe.Workflow, path: str) -> str:
     return "done"
 
 
-@app.workflow(name="Stubborn", signals=[Approve], cancellation="stop")
+@app.workflow(name="Stubborn", signals=[Approve])
 async def stubborn(w: troupe.Workflow, path: str) -> str:
     await start_undoable(w, path, "a")
     while True:
@@ -301,7 +302,7 @@ async def stubborn(w: troupe.Workflow, path: str) -> str:
             await w.sleep(timedelta(hours=1))
 
 
-@app.workflow(name="Shield", signals=[Approve], cancellation="stop")
+@app.workflow(name="Shield", signals=[Approve])
 async def shield(w: troupe.Workflow, path: str) -> str:
     try:
         await w.signal(Approve)
@@ -312,12 +313,12 @@ async def shield(w: troupe.Workflow, path: str) -> str:
             await start_work(w, path, "cleanup")
 
 
-@app.workflow(name="Family", signals=[Approve], cancellation="stop")
+@app.workflow(name="Family", signals=[Approve])
 async def family(w: troupe.Workflow, path: str) -> str:
     return await w.child(saga, f"{w.key}.child", path)
 
 
-@app.workflow(name="Branches", signals=[Approve], cancellation="stop")
+@app.workflow(name="Branches", signals=[Approve])
 async def branches(w: troupe.Workflow, path: str) -> str:
     order = []
 
@@ -329,23 +330,23 @@ async def branches(w: troupe.Workflow, path: str) -> str:
     return "".join(order)
 
 
-@app.workflow(name="Once", signals=[Approve], cancellation="stop")
+@app.workflow(name="Once", signals=[Approve])
 async def once(w: troupe.Workflow, path: str) -> str:
     return await start_work(w, path, "a", at_most_once=True)
 
 
-@app.workflow(name="Timed", signals=[Approve], cancellation="stop")
+@app.workflow(name="Timed", signals=[Approve])
 async def timed(w: troupe.Workflow, path: str) -> str:
     return await start_work(w, path, "a", timeout=100 * MS)
 
 
-@app.workflow(name="Limited", signals=[Approve], cancellation="stop")
+@app.workflow(name="Limited", signals=[Approve])
 async def limited(w: troupe.Workflow, path: str) -> str:
     steps = [start_work(w, path, name, limit=troupe.Limit("tests", 1, key=w.key)) for name in "ab"]
     return "".join(await asyncio.gather(*steps))
 
 
-@app.workflow(name="Buggy", signals=[Approve], cancellation="stop")
+@app.workflow(name="Buggy", signals=[Approve])
 async def buggy(w: troupe.Workflow, path: str) -> str:
     await start_undoable(w, path, "a")
     await w.call(Counter, w.key, Counter.fail)
@@ -356,7 +357,7 @@ def tool(history: list[str]) -> str:
     return "x" * 50_000
 
 
-@app.workflow(name="Agent", signals=[Approve], cancellation="stop")
+@app.workflow(name="Agent", signals=[Approve])
 async def agent(w: troupe.Workflow, path: str) -> str:
     results: list[str] = []
     for _ in range(40):

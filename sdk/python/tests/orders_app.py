@@ -8,7 +8,7 @@ import troupe
 
 # With so short a retention, a completed child stays only for as long as its parent holds it.
 app = troupe.App("orders", version=int(os.environ.get("ORDERS_VERSION", "1")),
-                 cancellation="strict", workflow_retention=timedelta(seconds=1))
+                 workflow_retention=timedelta(seconds=1))
 
 
 @dataclasses.dataclass

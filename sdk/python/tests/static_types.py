@@ -22,9 +22,9 @@ def calls(client: troupe.Client, c: troupe.Context) -> None:
 async def steps(w: troupe.Workflow) -> None:
     assert_type(await w.call(Counter, "a", Counter.take, 1), int)
     assert_type(await w.child(total, "a", 1), int)
-    assert_type(await w.child(total, "a", 1).undo(halve, 2, exact=True), int)
-    assert_type(await w.child(total, "a", 1).undo(Counter, "a", Counter.take, by=1), int)
-    w.child(total, "a", 1).undo(double, 1, retries=1)  # type: ignore[call-arg]
+    assert_type(await w.child(total, "a", 1).cleanup(halve, 2, exact=True), int)
+    assert_type(await w.step("a", double, 1).undo(Counter, "a", Counter.take, by=1), int)
+    w.step("a", double, 1).undo(double, 1, retries=1)  # type: ignore[call-arg]
     _ = w.run  # type: ignore[attr-defined]
 
 

@@ -2,9 +2,12 @@
 
 import dataclasses
 import decimal
+import functools
 import io
 import math
 import sys
+import threading
+import time
 import uuid
 from datetime import date, datetime, timedelta, timezone
 from typing import Annotated, Any, Literal
@@ -167,7 +170,7 @@ def nested(levels):
 
 
 @pytest.mark.parametrize("body, text", [
-    (lambda self, c: setattr(self, "dta", 1), "dta: is not a field"),
+    (lambda self, c: setattr(self, "dta", 1), "dta: would be lost"),
     (lambda self, c: 5, "return type hint"),
     (lambda self, c: sys.exit(3), "SystemExit"),
     (lambda self, c: c.publish(1), "has no events"),
@@ -329,32 +332,103 @@ class User:
 
 
 @pytest.mark.parametrize("stored, version, kept", [("h(a)", 2, "h(a)"), ("", 1, "reset")])
-def test_validators_change_a_message_but_no_stored_value(stored, version, kept):
+def test_validators_change_neither_a_message_nor_a_stored_value(stored, version, kept):
     app = troupe.App("a", version=2)
     app.actor(User)
     state = {"logins": [{"password": stored}], "prices": [{"cents": 110}], "level": 1}
-    add = {"name": "add", "params": {"login": {"password": "b"}, "price": {"cents": 200}}}
+    add = {"name": "add", "params": app._types["User"].handlers["add"].message(
+        (Login(password="b"), Price(200)), {})}
     assert run_turn(app, "User", state, [add], state_version=version) == [{"value": [], "state": {
         "logins": [{"password": kept}, {"password": "h(b)"}],
         "prices": [{"cents": 110}, {"cents": 210}], "level": 1}}]
 
 
-def test_a_value_in_an_attribute_that_is_not_stored_is_reported(caplog):
-    @dataclasses.dataclass
-    class Cart:
-        total: int = dataclasses.field(init=False, default=0)
-        cache: int = dataclasses.field(init=False, default=0, compare=False)
+def test_a_validator_still_rejects_a_message_and_that_of_a_parameter_runs_once():
+    app = troupe.App("a")
 
-    class Session(pydantic.BaseModel):
-        _hits: int = 0
+    @app.actor
+    class Till:
+        @troupe.api
+        def add(self, c: troupe.Context,
+                logins: Annotated[list[Login], pydantic.Field(min_length=1)],
+                cents: Annotated[int, pydantic.AfterValidator(lambda cents: cents + 1)]) -> str:
+            return f"{logins[0].password} {cents}"
 
-    cart, session = Cart(), Session()
-    cart.cache = session._hits = 1
-    for value in cart, session, session:
-        assert codec_of(type(value)).encode(value) == {}
-    assert [each.split()[0] for each in caplog.messages] == ["Session._hits"]
-    cart.total = 30
-    assert codec_of(Cart).encode(cart) == {} and "Cart.total" in caplog.text
+    valid, invalid = run_turn(app, "Till", {}, [
+        {"name": "add", "params": {"logins": [{"password": text}], "cents": 1}}
+        for text in ("a", "")])
+    assert (valid, invalid["code"]) == ({"value": "a 2"}, "invalid_argument")
+
+
+@dataclasses.dataclass
+class Cart:
+    total: int = dataclasses.field(init=False, default=0)
+    notes: list[str] = dataclasses.field(init=False, default_factory=list)
+    cache: int = dataclasses.field(init=False, default=0, compare=False)
+
+
+class Session(pydantic.BaseModel):
+    name: str = ""
+    _hits: int = 0
+    _title: str = ""
+    _lock: Any = pydantic.PrivateAttr(default_factory=threading.Lock)
+
+    def model_post_init(self, _):
+        self._title = self.name.title()
+
+
+@pytest.mark.parametrize("hint", [lambda cls: cls, lambda cls: Annotated[cls, troupe.Exact]])
+@pytest.mark.parametrize("cls, name", [(Cart, "total"), (Session, "_hits")])
+def test_a_value_in_an_attribute_that_is_not_stored_is_rejected(hint, cls, name):
+    codec, value = Types().codec(hint(cls)), cls()
+    codec.encode(value)
+    setattr(value, name, 1)
+    with pytest.raises(ValueError, match="would be lost|would come back|Unexpected keyword"):
+        codec.encode(value)
+
+
+def test_an_attribute_that_comes_back_or_is_declared_a_cache_is_accepted():
+    cart = Cart()
+    cart.cache = 1
+    assert codec_of(Cart).encode(cart) == {}
+    assert codec_of(Session).encode(Session(name="ann")) == {"name": "ann"}
+
+
+SHARED = []
+
+
+class Plain:
+    _count: int = 0
+    _seen: list[int] = []
+
+    def __init__(self):
+        self._began, self._lock, self._shared = time.monotonic_ns(), threading.Lock(), SHARED
+
+    @functools.cached_property
+    def _client(self):
+        return object()
+
+
+@pytest.mark.parametrize("base, act, lost", [
+    (Plain, lambda self: setattr(self, "_count", 1), "_count"),
+    (Plain, lambda self: setattr(self, "_new", 1), "_new"),
+    (Plain, lambda self: self._seen.append(1), "_seen"),
+    (Plain, lambda self: (self._client, self._shared.append(1), setattr(self, "_count", 0)), ""),
+    (Cart, lambda self: self.notes.append("a"), "notes"),
+    (Cart, lambda self: setattr(self, "cache", 1), ""),
+    (Session, lambda self: setattr(self, "_hits", 1), "_hits"),
+    (Session, lambda self: self._lock.acquire(), "")])
+def test_a_handler_fails_if_it_changes_an_attribute_that_is_not_stored(base, act, lost):
+    app = troupe.App("a")
+
+    @app.actor
+    class Probe(base):
+        @troupe.api
+        def change(self, c: troupe.Context) -> None:
+            act(self)
+
+    result, = run_turn(app, "Probe", {"name": ""} if base is Session else {}, [{"name": "change"}])
+    assert f"{lost}: would be lost" in result["error"] if lost else "error" not in result
 
 
 def test_a_secret_and_an_ambiguous_union_get_their_own_advice():

@@ -57,7 +57,7 @@ async def reading(w: troupe.Workflow) -> list[int]:
         return [client.ref(Counter, "a").call(Counter.show) for _ in range(2)]
 
 
-@app.workflow(cancellation="stop")
+@app.workflow
 async def failing(w: troupe.Workflow) -> None:
     await w.step("parse", int, "many")
 

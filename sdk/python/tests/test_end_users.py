@@ -141,7 +141,7 @@ def test_a_service_token_of_a_test_cluster_has_only_its_permissions():
                 till.ref("conformance/Counter", "b").call("add")
 
 
-faulty = troupe.App("faulty", cancellation="strict")
+faulty = troupe.App("faulty")
 
 
 def fail() -> None:

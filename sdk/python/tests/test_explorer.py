@@ -2,6 +2,7 @@
 
 import os
 import re
+import sys
 from datetime import timedelta
 
 import pytest
@@ -31,7 +32,7 @@ def bank(version=1, step="charge"):
         def notify(self, c: troupe.Context) -> None:
             mails.append(c.idempotency_key)
 
-    @app.workflow(cancellation="stop")
+    @app.workflow
     async def payment(w: troupe.Workflow, cents: int) -> int:
         await w.step(step, abs, cents)
         await w.sleep(timedelta(days=1))
@@ -92,6 +93,16 @@ def test_a_plain_assertion_shrinks_and_a_handler_can_run_again(report):
     text = report(test, nodes=1)
     assert re.match(r"seed \d+ fails an assertion \(test_explorer.py:\d+ in test\); shrunk", text)
     assert "runs again" in text
+
+
+def test_a_handler_that_always_throws_is_reported_like_a_dead_letter(report, monkeypatch):
+    def test(t):
+        t.may_call(Wallet, ["a"], Wallet.add, cents=1)
+        t.run()
+
+    monkeypatch.setattr(sys.modules[__name__], "mails", None)
+    text = report(test, nodes=1, actions=1)
+    assert "keeps retrying Wallet.notify" in text and "AttributeError" in text
 
 
 def test_a_check_in_a_stub_sees_a_repeated_step(report):

@@ -19,14 +19,14 @@ from troupe._workflow.live.run import LiveRun, RunTurn
 
 
 def continued(flow, history, now_ms=1, clock=lambda: 0, appends=None, given=None, pages=(),
-              **options):
+              rules=8, **options):
     """Confirms each append and runs its attempts. Returns the appended records. `pages` has
-    members for the turns after the first."""
+    members for the turns after the first. Without `rules`, the journal has an earlier rule."""
     app = troupe.App("a")
     workflow = app.workflow(flow, **options)
     app.schema()
     host = Mock(clock=clock, was_paused=lambda _: False, is_draining=lambda _: False)
-    start = {"kind": "start", "input": given or {}, "level": 7}
+    start = {"kind": "start", "input": given or {}, "level": 7, **({"rules": 8} if rules else {})}
     journal = [{"number": number, "time_ms": 1, **record}
                for number, record in enumerate([start, *history], 1)]
     run, appends = None, [] if appends is None else appends
@@ -66,14 +66,14 @@ FAILED_ONCE = [about(1, "ready"), about(1, "attempt"),
     ([], 99, 99, ["attempt", "failure"]),
     (FAILED_ONCE, 13, 13, ["attempt", "failure"]),
     (FAILED_ONCE, 7, 14, ["attempt", "result"]),
-    (FAILED_ONCE, 24, 24, ["result", "deliver"])])  # The receiver may have forgotten the key.
+    (FAILED_ONCE, 24, 24, ["result", "end"])])  # The receiver may have forgotten the key.
 def test_the_retry_period_excludes_waits_for_a_permit(earlier, ready_hour, hour, expected):
     async def flow(w: troupe.Workflow) -> None:
         await w.options(limit=troupe.Limit("a", 1)).step("a", divmod, 1, 0)
 
     ready = about(1, "ready", time_ms=ready_hour * HOUR_MS)
     records = continued(flow, [effect(1, "a", limit=True), *earlier, ready], hour * HOUR_MS)
-    assert [each["kind"] for each in records[:2]] == expected
+    assert [each["kind"] for each in records if each["kind"] != "options"][:2] == expected
     assert continued(flow, [effect(1, "a", limit=True)], hour * HOUR_MS) == []
 
 
@@ -118,7 +118,7 @@ def test_the_repeat_of_a_lost_attempt_waits_for_its_rate():
 
 @pytest.mark.parametrize("has_run, hour, expected", [
     (False, 99, ["attempt", "failure"]), (True, 13, ["attempt", "failure"]),
-    (True, 24, ["result", "deliver"])])
+    (True, 24, ["result", "end"])])
 def test_a_pause_uses_up_no_retries_and_ages_only_a_step_that_has_run(has_run, hour, expected):
     async def flow(w: troupe.Workflow) -> None:
         await w.step("a", divmod, 1, 0)
@@ -126,7 +126,7 @@ def test_a_pause_uses_up_no_retries_and_ages_only_a_step_that_has_run(has_run, h
     earlier = [*FAILED_ONCE[1:], about(1, "ready")] if has_run else []
     history = [effect(1, "a"), *earlier, about(1, "ready", time_ms=hour * HOUR_MS)]
     records = continued(flow, history, hour * HOUR_MS)
-    assert [each["kind"] for each in records[:2]] == expected
+    assert [each["kind"] for each in records if each["kind"] != "options"][:2] == expected
 
 
 @pytest.mark.parametrize("per", [60, datetime.timedelta(0), datetime.timedelta(days=32)])
@@ -138,7 +138,7 @@ def test_a_rate_needs_a_valid_period(per):
 @pytest.mark.parametrize("rule, alerts, names, phase", [
     ("stop", False, [], "stuck"), ("stop", True, ["alert", "undo book"], "failed"),
     ("interrupt", False, ["undo book"], "failed")])
-def test_a_handler_s_bug_fails_the_run_unless_it_can_wait_for_a_repair(rule, alerts, names, phase):
+def test_a_handler_s_bug_fails_a_stored_run_unless_it_can_be_repaired(rule, alerts, names, phase):
     async def flow(w: troupe.Workflow) -> None:
         step = w.step("take", int)  # The result's `threw` makes it stand for a call.
         await w.step("book", int).undo(int)
@@ -152,7 +152,7 @@ def test_a_handler_s_bug_fails_the_run_unless_it_can_wait_for_a_repair(rule, ale
     options = {"kind": "options", "text": json.dumps({"cancellation": rule})}
     records = continued(flow, [options, effect(1, "take"), effect(2, "book"),
                                *ended(2, "completed", text="1"),
-                               *ended(1, "failed", error="a bug", threw=True)])
+                               *ended(1, "failed", error="a bug", threw=True)], rules=None)
     assert [each["name"] for each in records if each["kind"] == "step"] == names
     assert records[-1]["phase"] == phase
 
@@ -174,8 +174,8 @@ def test_what_follows_an_attempt_is_the_same_in_all_sdks(case):
         failure = about(1, "failure", cause=cause, error="the attempt timed out", retry_ms=0)
         history += [about(1, "attempt"), *[failure, about(1, "ready")] * (cause != "crash")]
     records = continued(flow, history)
-    end = next(each for each in records if each["kind"] != "attempt")
-    is_undone = end.get("state") == "failed" and any(each.get("name") == "undo a"
+    end = next(each for each in records if each["kind"] not in ("attempt", "options"))
+    is_undone = end.get("state") == "failed" and any(each.get("name") == "stopping"
                                                      for each in records)
     assert ("undone" if is_undone else end.get("state", end["kind"])) == case["expected"]
 
@@ -229,7 +229,7 @@ def test_a_run_that_was_cancelled_while_stuck_only_undoes(rest):
                *ended(1, "completed", text="1"), {"kind": "cancel"},
                {"kind": "resume", "undoes": True}]
     for _ in range(2):  # The second is a replay.
-        history += continued(flow, history)
+        history += continued(flow, history, rules=None)
         assert [each["name"] for each in history if each["kind"] == "step"] == ["a", "undo a"]
         assert history[-1]["error"] == "the run was cancelled"
 
@@ -339,7 +339,7 @@ def test_a_default_from_the_clock_is_hashed_but_an_earlier_journal_may_omit_it()
     async def flow(w: troupe.Workflow, bill: Bill | None = None) -> None:
         w.send(w._engine.workflow, "other", "start", Bill(2))
 
-    send = continued(flow, [])[0]
+    send = continued(flow, [])[1]
     assert send["check"] == digest({"bill": {"era": 2}})
     assert continued(flow, [send | {"check": digest({"bill": {}})}])[-1]["phase"] == "completed"
 
@@ -389,10 +389,10 @@ def test_an_invalid_input_also_fails_a_replay():
     async def flow(w: troupe.Workflow, count: pydantic.PositiveInt = 0) -> None:
         pass
 
-    assert continued(flow, continued(flow, [], cancellation="stop"))[-1]["phase"] == "failed"
+    assert continued(flow, continued(flow, []))[-1]["phase"] == "failed"
 
 
-def test_an_uncertain_step_fails_the_run_if_it_has_got_its_undo_step_since():
+def test_an_uncertain_step_fails_only_a_stored_run_if_it_has_got_its_undo_step_since():
     async def flow(w: troupe.Workflow) -> None:
         step = w.options(retries=0).step("a", divmod, 1, 0)
         try:
@@ -400,7 +400,8 @@ def test_an_uncertain_step_fails_the_run_if_it_has_got_its_undo_step_since():
         finally:
             step.undo(int)
 
-    assert continued(flow, [])[-1]["phase"] == "failed"
+    assert [continued(flow, [], rules=each)[-1]["phase"] for each in (None, 8)] == [
+        "failed", "stuck"]
 
 
 def test_a_cancelled_step_that_completes_unread_is_reported_once():

@@ -64,7 +64,7 @@ def durable(model, *tools, name="a", capabilities=(), options={}, **more):
 
 def app_of(body):
     """For an agent, the result has the whole history, so a replay must repeat all of that."""
-    app = troupe.App("agents", cancellation="stop")
+    app = troupe.App("agents")
 
     @app.workflow(signals=[Go])
     async def ask(w: troupe.Workflow) -> Any:
@@ -423,7 +423,7 @@ def test_a_late_turn_records_no_more_than_an_early_one(start):
 
 
 def test_a_history_outlasts_a_restart(troupe_simulation):
-    app, agent = troupe.App("agents", cancellation="stop"), durable(scripted("one", "two"))
+    app, agent = troupe.App("agents"), durable(scripted("one", "two"))
 
     @app.workflow
     async def chat(w: troupe.Workflow, messages: list[ai.ModelMessage]) -> int:
@@ -447,8 +447,15 @@ def test_giving_up_aborts_a_model_request_but_not_a_tool(start, is_tool, how):
         finished.append(True)
 
     agent = durable(TestModel(), slow) if is_tool else durable(FunctionModel(slow))
-    run = start({"cancel": agent, "wait_for": lambda w: asyncio.wait_for(agent.run("go"), 10),
-                 "timeout": lambda w: agent.run("go", timeout=10)}[how])
+
+    async def give_up(w: troupe.Workflow) -> None:
+        try:
+            await (agent.run("go", timeout=10) if how == "timeout"
+                   else asyncio.wait_for(agent.run("go"), 10))
+        except TimeoutError:
+            raise troupe.StepFailed("too slow") from None
+
+    run = start(agent if how == "cancel" else give_up)
     start.sim.advance(timedelta(seconds=5))
     if how == "cancel":
         run.cancel()

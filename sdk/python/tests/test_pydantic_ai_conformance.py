@@ -72,7 +72,7 @@ class Engine:
     durability = TroupeDurability
 
     async def run(self, agent, prompt):
-        @troupe.App("conformance", cancellation="stop").workflow
+        @troupe.App("conformance").workflow
         async def ask(w: troupe.Workflow) -> str:
             return (await agent.run(prompt)).output
 

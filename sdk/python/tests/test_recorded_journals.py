@@ -100,7 +100,7 @@ def test_a_live_run_continues_from_each_pending_step(done):
     records = copy.deepcopy(RECORDED["live"]["records"])
     starts = [at for at, each in enumerate(records) if each["kind"] == "attempt"]
     attempts.clear()
-    end = continued(live, records[:starts[done]], cancellation="stop")[-1]
+    end = continued(live, records[:starts[done]], rules=None)[-1]
     assert (end["phase"], end["error"]) == ("failed", records[-1]["error"])
     assert_continues(RECORDED["live"]["attempts"], done)
 

@@ -18,6 +18,7 @@ import pytest
 import conformance_app
 import troupe
 from conformance_app import Approve
+from earlier_rules import begin_runs_with
 from in_memory import Shard, defaults, run_turn
 
 SECOND = timedelta(seconds=1)
@@ -113,12 +114,14 @@ def test_a_race_has_the_same_winner_in_every_replay(engine):
     assert run.after(9)["result"] == [True, True]
 
 
-def test_a_cancellation_waits_for_a_step_and_interrupts_once(engine):
+def test_a_cancellation_waits_for_a_step_and_interrupts_once(engine, monkeypatch):
+    begin_runs_with(monkeypatch, "interrupt")
+
     async def flow(w: troupe.Workflow) -> str:
         made = await w.step("reserve", str, "booking")
         try:
             await w.sleep(SECOND)
-        except troupe.Cancelled:
+        except troupe.RunCancelled:
             await w.sleep(SECOND)
             return f"released {made}"
         return "kept"
@@ -157,11 +160,13 @@ def test_a_loop_around_a_bare_except_does_not_hang(engine):
     gc.collect()
 
 
-def test_a_restart_forgets_a_cancellation_that_was_raised(engine):
+def test_a_restart_forgets_a_cancellation_that_was_raised(engine, monkeypatch):
+    begin_runs_with(monkeypatch, "interrupt")
+
     async def flow(w: troupe.Workflow, left: int) -> None:
         try:
             await w.signal(Approve)
-        except troupe.Cancelled:
+        except troupe.StepFailed:
             if left:
                 w.restart(left - 1)
             raise

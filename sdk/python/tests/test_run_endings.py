@@ -1,4 +1,5 @@
-"""The rules by which a run ends, and what a client can do with a run that has, in simulations."""
+"""How a run ends, and what a client can do with a run that has, in simulations. The tests with
+`stored` are about the earlier rule "stop"."""
 
 import asyncio
 import contextlib
@@ -13,6 +14,7 @@ import pydantic
 import pytest
 
 import troupe
+from earlier_rules import begin_runs_with
 from troupe.testing import Simulation
 
 pytestmark = pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")
@@ -38,7 +40,7 @@ class Shop:
         self._simulate = simulate
         self.done: list[str] = []
         self.down: set[str] = set()
-        self.app = troupe.App("a", cancellation="stop")
+        self.app = troupe.App("a")
 
         @self.app.workflow(signals=[Go])
         async def parcel(w: troupe.Workflow) -> None:
@@ -76,7 +78,16 @@ def shop(troupe_simulation: Callable[..., Simulation]) -> Shop:
     return Shop(troupe_simulation)
 
 
+@pytest.fixture
+def stop_rule(monkeypatch: pytest.MonkeyPatch) -> None:
+    begin_runs_with(monkeypatch, "stop")
+
+
+stored = pytest.mark.usefixtures("stop_rule")
+
+
 @pytest.mark.parametrize("ends_in_shield", [False, True])
+@stored
 def test_a_cancelled_run_is_undone_although_it_catches_its_children_s_failures(
         shop: Shop, ends_in_shield: bool) -> None:
     async def body(w: troupe.Workflow, _: int) -> None:
@@ -94,6 +105,7 @@ def test_a_cancelled_run_is_undone_although_it_catches_its_children_s_failures(
 
 
 @pytest.mark.parametrize("ends_in_shield", [False, True])
+@stored
 def test_a_cancellation_during_the_cleanup_undoes_the_run_unless_it_ended_in_a_shield(
         shop: Shop, ends_in_shield: bool) -> None:
     async def body(w: troupe.Workflow, _: int) -> None:
@@ -112,6 +124,7 @@ def test_a_cancellation_during_the_cleanup_undoes_the_run_unless_it_ended_in_a_s
     assert shop.done == ["lock", "charge", "unlock"] + ["refund"] * (not ends_in_shield)
 
 
+@stored
 def test_a_step_that_a_cancellation_refuses_undoes_the_run_although_nothing_awaits_it(
         shop: Shop) -> None:
     async def body(w: troupe.Workflow, _: int) -> None:
@@ -142,6 +155,7 @@ def test_a_function_that_catches_its_cancellation_cannot_escape_the_undoing_by_a
 
 
 @pytest.mark.parametrize("has_undo", [False, True])
+@stored
 def test_a_cancellation_during_the_last_step_undoes_it_if_it_can(shop: Shop,
                                                                  has_undo: bool) -> None:
     async def body(w: troupe.Workflow, _: int) -> None:
@@ -154,6 +168,7 @@ def test_a_cancellation_during_the_last_step_undoes_it_if_it_can(shop: Shop,
     assert shop.done == ["refund"] * has_undo
 
 
+@stored
 def test_a_cancellation_outlasts_a_shielded_restart_and_reaches_earlier_children(
         shop: Shop) -> None:
     async def body(w: troupe.Workflow, round: int) -> None:
@@ -221,6 +236,7 @@ def test_a_bug_in_a_step_is_neither_retried_nor_undone(shop: Shop, bug: str, rem
         assert (shop.after(), len(keys), shop.done) == (CANCELLED, 1, ["refund"])
 
 
+@stored
 def test_undoing_cancels_a_child_with_an_undo_step_and_shows_the_error_meanwhile(
         shop: Shop) -> None:
     async def body(w: troupe.Workflow, _: int) -> None:
@@ -237,6 +253,7 @@ def test_undoing_cancels_a_child_with_an_undo_step_and_shows_the_error_meanwhile
     assert shop.done == ["charge", "ship", "recall", "refund"]
 
 
+@stored
 def test_undoing_does_not_wait_for_another_run(shop: Shop) -> None:
     async def body(w: troupe.Workflow, _: int) -> None:
         await shop.charge(w)
@@ -248,6 +265,7 @@ def test_undoing_does_not_wait_for_another_run(shop: Shop) -> None:
     assert shop.done == ["charge", "ship", "refund"]
 
 
+@stored
 def test_a_failed_run_starts_no_queued_effect_and_can_be_cancelled(shop: Shop) -> None:
     async def body(w: troupe.Workflow, _: int) -> None:
         for text in "abc":
@@ -336,12 +354,12 @@ def test_reuse_key_replaces_only_a_run_that_has_ended_along_with_its_children(sh
 
     shop.start(body)
     again, parcel = shop.run.options(reuse_key=True), shop.sim.client.workflow(shop.parcel, "o-0")
-    assert shop.run.start() is None
+    assert shop.run.start() is False
     assert shop.run.status().progress == 1
     for round in (1, 2):
         request = again.options(idempotency_key=f"request {round}")
         assert request.start_and_signal(Go("first"), round) is True
-        assert again.start_and_signal(Go("second"), 9) is False
+        assert again.start_and_signal(Go("second"), round) is False
         assert again.start(round) is False
         shop.after()
         parcel.signal(Go())

@@ -10,11 +10,11 @@ import pydantic
 import pytest
 
 import troupe
-from troupe.testing import Simulation
+from troupe.testing import Failure, Simulation
 
 pytestmark = pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")
 MINUTE = timedelta(minutes=1)
-app = troupe.App("a", cancellation="stop")
+app = troupe.App("a")
 
 
 class Pay(pydantic.BaseModel):
@@ -121,8 +121,11 @@ def test_progress_is_readable_without_a_worker(sim: Simulation) -> None:
 def test_one_request_starts_a_run_if_needed_and_signals_it(sim: Simulation) -> None:
     run = sim.client.workflow(bill, "b")
     for _ in range(2):
-        run.options(idempotency_key="first").start_and_signal(Pay(cents=2), cents=5)
-    run.start_and_signal(Pay(cents=4), cents=99)
+        assert run.options(idempotency_key="first").start_and_signal(Pay(cents=2), cents=5) is True
+    with pytest.raises(troupe.Error) as raised:
+        run.start_and_signal(Pay(cents=3), cents=99)
+    assert raised.value.reason == "run_exists"
+    assert run.start_and_signal(Pay(cents=4), cents=5) is False
     assert run.result() == Paid(6)
 
 
@@ -151,22 +154,53 @@ def test_an_actor_retries_a_timer(sim: Simulation) -> None:
     assert sim.state(Till, "a").total == 1
 
 
-def test_a_wait_for_a_missing_or_failed_run_fails(
+def test_a_wait_for_a_failed_run_fails_and_one_for_a_missing_run_is_stuck(
         troupe_simulation: Callable[..., Simulation]) -> None:
     chain = troupe.App("a")
 
     @chain.workflow
     async def link(w: troupe.Workflow, other: str) -> None:
+        if not other:
+            raise troupe.StepFailed("no")
         await w.workflow(link, other).result()
 
-    client, errors = troupe_simulation(chain, nodes=1).client, []
-    for key, other in ("ab", "ca"):
-        client.workflow(link, key).start(other)
-        with pytest.raises(troupe.Error):
-            client.workflow(link, key).result()
-        status = client.workflow(link, key).status()
-        errors.append((status.phase, status.error))
-    assert errors == [("failed", errors[0][1])] * 2
+    sim, others = troupe_simulation(chain, nodes=1), {"a": "", "b": "a", "c": "missing"}
+    for key, other in others.items():
+        sim.client.workflow(link, key).start(other)
+        sim.advance(MINUTE)
+    assert [sim.client.workflow(link, key).status().phase for key in others] == [
+        "failed", "failed", "stuck"]
+
+
+@pytest.mark.parametrize("retries, sends, total", [(None, True, 1), (False, True, 0),
+                                                   (None, False, 0)])
+def test_an_exception_is_retried_by_default_only_if_no_caller_waits(
+        troupe_simulation: Callable[..., Simulation], retries: bool | None, sends: bool,
+        total: int) -> None:
+    other = troupe.App("a")
+
+    @other.actor(retry_exceptions=retries)
+    class Jar:
+        total: int = 0
+
+        @troupe.api
+        def add(self, c: troupe.Context) -> None:
+            self.total += 1 // (c.attempt > 3)
+
+    sim = troupe_simulation(other, nodes=1)
+    if sends:
+        sim.client.ref(Jar, "a").send(Jar.add)
+    else:
+        with pytest.raises(troupe.Error, match="ZeroDivisionError"):
+            sim.client.ref(Jar, "a").call(Jar.add)
+    sim.advance(MINUTE)
+    assert sim.state(Jar, "a").total == total
+
+
+def test_a_wait_that_cannot_end_names_a_handler_that_keeps_throwing(sim: Simulation) -> None:
+    sim.client.ref(Till, "a").send(Till.add, 10**9)
+    with pytest.raises(Failure, match="Till/a retries Till.add, which raises ConnectionResetError"):
+        sim.client.workflow(bill, "b").result()
 
 
 def version_with(version: int, input_class: str, *workflows: str) -> troupe.App:

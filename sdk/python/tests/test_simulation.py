@@ -52,7 +52,7 @@ def reserve(guest: str) -> str:
     return f"room of {guest}"
 
 
-@app.workflow(signals=[Approve], cancellation="stop")
+@app.workflow(signals=[Approve])
 async def booking(w: troupe.Workflow, guest: str, cents: int) -> str:
     await w.step("reserve", reserve, guest).undo(int)
     try:
@@ -67,7 +67,7 @@ async def booking(w: troupe.Workflow, guest: str, cents: int) -> str:
 def simulate(troupe_simulation, function, *, version=1, **options):
     """Returns the simulation, and a run of this function that has started."""
     own = troupe.App("own", version=version)
-    flow = own.workflow(name="flow", signals=[Approve], cancellation="stop")(function)
+    flow = own.workflow(name="flow", signals=[Approve])(function)
     own.actor(Ticker)
     sim = troupe_simulation(own, **options)
     run = sim.client.workflow(flow, "k")

@@ -33,7 +33,7 @@ class Site:
 
     def start(self, function: Callable[[troupe.Workflow], Awaitable[Any]],
               **options: Any) -> troupe.RunStatus[Any]:
-        app = troupe.App("a", cancellation="stop")
+        app = troupe.App("a")
 
         @app.workflow(signals=[Go])
         async def flow(w: troupe.Workflow, has_restarted: bool = False) -> Any:
@@ -214,13 +214,13 @@ def test_a_bug_beside_a_cancellation_leaves_the_step_to_the_repair(site: Site) -
 
 
 @pytest.mark.parametrize("end, phase, notes", [
-    ("return", "completed", ["reject", "first"]), ("restart", "completed", ["reject", "first"]),
-    ("reject", "failed", ["reject", "undo", "first"]), ("bug", "stuck", [])])
+    ("return", "completed", ["second", "first"]), ("restart", "completed", ["second", "first"]),
+    ("reject", "failed", ["second", "undo", "first"]), ("bug", "stuck", [])])
 def test_cleanup_steps_run_in_reverse_unless_the_run_is_stuck(
         site: Site, end: str, phase: str, notes: list[str]) -> None:
     async def flow(w: troupe.Workflow) -> None:
         await w.step("a", int).cleanup(site.do, "first").undo(site.do, "undo")
-        await w.step("b", int).cleanup(site.do, "reject")
+        await w.step("b", int).cleanup(site.do, "second")
         if end == "restart":
             w.restart(True)
         if end != "return":

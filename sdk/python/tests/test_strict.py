@@ -1,4 +1,5 @@
-"""The rule "strict", and the results that were wrong under every rule, in simulations."""
+"""How a run owns its children, in simulations. A test with `shop` holds for new runs and for stored
+ones of the rule "strict". One with `stored` is only about the earlier rules."""
 
 import asyncio
 import contextlib
@@ -12,6 +13,7 @@ import pydantic
 import pytest
 
 import troupe
+from earlier_rules import begin_runs_with
 from troupe.testing import Simulation
 
 pytestmark = pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")
@@ -29,8 +31,8 @@ class Say:
 class Shop:
     """Each run of its workflow `job` runs the function that a test has given for its key."""
 
-    def __init__(self, stack: contextlib.ExitStack) -> None:
-        self._stack = stack
+    def __init__(self, stack: contextlib.ExitStack, is_stored: bool) -> None:
+        self._stack, self._is_stored = stack, is_stored
         self.done: list[str] = []
         self.down: set[str] = set()
         self.declined: set[str] = set()
@@ -38,14 +40,16 @@ class Shop:
     def start(self, rule: Literal["strict", "stop"] = "strict", retention: timedelta = 7 * DAY,
               **bodies: Body) -> None:
         """Starts the run `order`."""
-        app = troupe.App("a", cancellation=rule, workflow_retention=retention)
+        if self._is_stored:
+            begin_runs_with(self._stack.enter_context(pytest.MonkeyPatch.context()), rule)
+        app = troupe.App("a", workflow_retention=retention)
 
         @app.workflow(signals=[Say])
         async def job(w: troupe.Workflow, count: Positive = 1) -> Any:
             return await bodies[w.key + "_again" * (count > 1)](w)
 
-        @app.workflow(cancellation="interrupt")
-        async def earlier(w: troupe.Workflow) -> Any:
+        @app.workflow
+        async def other(w: troupe.Workflow) -> Any:
             return await bodies[w.key](w)
 
         @app.actor
@@ -54,7 +58,11 @@ class Shop:
             def tick(_, c: troupe.Context, count: Positive = 1) -> None:
                 c.start_again(job, "order")
 
-        self.job, self.earlier, self.clock = job, earlier, Clock
+            @troupe.api
+            def ring(_, c: troupe.Context, text: str) -> None:
+                self.note(text)
+
+        self.job, self.other, self.clock = job, other, Clock
         self.sim = self._stack.enter_context(Simulation(app, nodes=1))
         self.run("order").start()
         self.sim.advance(MINUTE)
@@ -90,13 +98,17 @@ class Shop:
         return self.sim._world.block_on(self.sim._world.request(request, None))
 
 
-@pytest.fixture
-def shop() -> Iterator[Shop]:
+@pytest.fixture(params=["new", "stored"])
+def shop(request: pytest.FixtureRequest) -> Iterator[Shop]:
     with contextlib.ExitStack() as stack:
-        yield Shop(stack)
+        yield Shop(stack, request.param == "stored")
+
+
+stored = pytest.mark.parametrize("shop", ["stored"], indirect=True)
 
 
 @pytest.mark.parametrize("rule, phase", [("strict", "failed"), ("stop", "completed")])
+@stored
 def test_an_undone_run_fails_although_its_function_swallows_the_cancellation(
         shop: Shop, rule: Any, phase: str) -> None:
     async def order(w: troupe.Workflow) -> str:
@@ -111,6 +123,7 @@ def test_an_undone_run_fails_although_its_function_swallows_the_cancellation(
     assert shop.done == ["charge", "refund"]
 
 
+@stored
 def test_a_shielded_end_is_undone_if_the_cancellation_has_stopped_a_child(shop: Shop) -> None:
     async def order(w: troupe.Workflow) -> None:
         await shop.pay(w)
@@ -124,8 +137,7 @@ def test_a_shielded_end_is_undone_if_the_cancellation_has_stopped_a_child(shop: 
     assert shop.done == ["charge", "refund"]
 
 
-def test_a_cancellation_reaches_a_grandchild_through_a_finished_child_of_another_rule(
-        shop: Shop) -> None:
+def test_a_cancellation_reaches_a_grandchild_through_a_finished_child(shop: Shop) -> None:
     async def dispatch(w: troupe.Workflow) -> None:
         w.child(shop.job, "parcel")
         await w.detached_child(shop.job, "survey")
@@ -136,16 +148,17 @@ def test_a_cancellation_reaches_a_grandchild_through_a_finished_child_of_another
 
     async def order(w: troupe.Workflow) -> None:
         await shop.pay(w)
-        await w.child(shop.earlier, "dispatch")
+        await w.child(shop.other, "dispatch")
         await w.sleep(14 * DAY)
 
     shop.start(order=order, dispatch=dispatch, parcel=shop.ship_later, survey=survey)
     shop.run("order").cancel()
     assert shop.end(after=3 * DAY) == UNDONE
     assert shop.done == ["charge", "refund", "survey"]
-    assert shop.sim.client.workflow(shop.earlier, "dispatch").status().phase == "failed"
+    assert shop.sim.client.workflow(shop.other, "dispatch").status().phase == "failed"
 
 
+@stored
 def test_a_completed_child_outlasts_its_retention_and_is_undone_once_in_reverse_order(
         shop: Shop) -> None:
     async def order(w: troupe.Workflow) -> None:
@@ -209,6 +222,7 @@ def test_a_cancellation_undoes_a_round_although_its_restart_awaits_a_shielded_ch
     assert (shop.end(after=3 * DAY), shop.done) == (UNDONE, ["charge", "refund"])
 
 
+@stored
 def test_a_cancellation_that_reaches_a_completed_child_keeps_the_reverse_order(shop: Shop) -> None:
     async def payment(w: troupe.Workflow) -> None:
         with w.shielded():
@@ -248,6 +262,7 @@ def test_a_failure_ends_the_retries_of_effects_without_undo_steps(shop: Shop) ->
     lambda shop, w: w.signal(Say).within(DAY),
     lambda shop, w: w.step("ship", shop.note, "ship").within(30 * MINUTE),
     lambda shop, w: asyncio.wait_for(w.signal(Say), 3600)], ids=["signal", "effect", "wait_for"])
+@stored
 def test_an_uncaught_deadline_undoes_no_strict_run_until_it_is_cancelled(
         shop: Shop, rule: Any, phase: str, wait: Any) -> None:
     async def order(w: troupe.Workflow) -> None:
@@ -296,6 +311,7 @@ def test_an_outage_makes_a_run_stuck_whatever_its_function_catches(
 
 
 @pytest.mark.parametrize("limit", [{"retries": 2}, {"retry_period": MINUTE}])
+@stored
 def test_a_step_that_reaches_its_own_retry_limit_undoes_the_run(shop: Shop, limit: Any) -> None:
     async def order(w: troupe.Workflow) -> None:
         await w.options(**limit).step("ship", shop.note, "ship").undo(shop.note, "recall")
@@ -305,6 +321,7 @@ def test_a_step_that_reaches_its_own_retry_limit_undoes_the_run(shop: Shop, limi
     assert (shop.end(after=DAY)[::2], shop.done) == (("failed", True), ["recall"])
 
 
+@stored
 def test_a_child_that_has_undone_itself_gets_no_undo_step_under_the_rule_stop(shop: Shop) -> None:
     async def payment(w: troupe.Workflow) -> None:
         await shop.pay(w)
@@ -402,6 +419,7 @@ def test_a_run_whose_child_has_undone_itself_cannot_be_retried(shop: Shop) -> No
     assert shop.end() == ("failed", "fraud", True)
 
 
+@stored
 def test_a_child_whose_undoable_step_was_rejected_gets_its_parents_undo_step(shop: Shop) -> None:
     async def payment(w: troupe.Workflow) -> None:
         with contextlib.suppress(troupe.StepFailed):
@@ -448,6 +466,7 @@ def test_undoing_begins_only_after_a_shielded_descendant_has_ended(shop: Shop, f
 
 @pytest.mark.parametrize("sleep", [MINUTE / 2, DAY], ids=["completed", "running"])
 @pytest.mark.parametrize("mishap", ["rejection", "delete-runs"])
+@stored
 def test_a_run_is_not_undone_if_a_child_has_left_work(
         shop: Shop, mishap: str, sleep: timedelta) -> None:
     async def payment(w: troupe.Workflow) -> None:
@@ -491,6 +510,7 @@ def test_a_child_cannot_restart_while_it_has_something_to_undo(
 
 
 @pytest.mark.parametrize("is_held, phase", [(False, "completed"), (True, "failed")])
+@stored
 def test_a_late_cancellation_fails_a_run_only_if_its_child_is_held(
         shop: Shop, is_held: bool, phase: str) -> None:
     async def payment(w: troupe.Workflow) -> None:

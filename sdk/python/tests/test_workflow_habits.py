@@ -409,7 +409,7 @@ def test_a_task_that_is_created_just_before_the_end_starts_its_step(start):
 
     async def flow(w):
         async def mail():
-            await w.step("mail", sent.append, 1)
+            w.step("mail", sent.append, 1)
 
         asyncio.create_task(mail())
 

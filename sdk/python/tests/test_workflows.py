@@ -19,6 +19,7 @@ import pytest
 
 import troupe
 from conformance_app import Approve
+from earlier_rules import begin_runs_with
 from troupe._workflow.live import runs
 from troupe.testing import Cluster, wait_until
 
@@ -436,12 +437,12 @@ def test_an_async_attempt_publishes_and_learns_of_a_cancellation(site):
         except troupe.RunCancelled:
             return "stopped"
 
-    run = site.deploy(flow, cancellation="stop")
+    run = site.deploy(flow)
     run.start()
     event = next(each.value for each in run.watch() if each.value.step)
     assert (event.attempt, event.data) == (1, {"token": "a"})
     run.cancel()
-    assert run.result() == "stopped"
+    assert settled(run).undone
     (attempt,) = undone
     assert attempt.undone_key == attempt.result != attempt.key and not attempt.cancelled
 
@@ -459,7 +460,7 @@ def test_a_cancellation_stops_a_function_that_waits_for_a_queue(site):
         asyncio.create_task(feed())
         await asyncio.wait_for(queue.get(), 3600)
 
-    run = site.deploy(flow, cancellation="stop")
+    run = site.deploy(flow)
     run.start()
     wait_until(lambda: run.status().steps == 3)
     run.cancel()
@@ -467,7 +468,7 @@ def test_a_cancellation_stops_a_function_that_waits_for_a_queue(site):
 
 
 @pytest.mark.parametrize("has_options", [False, True])
-def test_a_function_that_undoes_a_child_takes_keywords_as_in_w_step(site, has_options):
+def test_a_function_that_cleans_up_after_a_child_takes_keywords_as_in_w_step(site, has_options):
     undone = []
 
     def revoke(*, retries: int) -> object:
@@ -477,7 +478,7 @@ def test_a_function_that_undoes_a_child_takes_keywords_as_in_w_step(site, has_op
     async def flow(w: troupe.Workflow, is_parent: bool) -> None:
         if is_parent:
             step = w.child(site.flow, "child", False)
-            await (step.undo_options() if has_options else step).undo(revoke, retries=3)
+            await (step.undo_options() if has_options else step).cleanup(revoke, retries=3)
             raise troupe.Reject("no")
 
     assert (outcome(site, flow, True), undone) == ("failed: no", [3])
@@ -499,13 +500,14 @@ def test_an_undo_step_may_be_a_call(site):
     async def flow(w: troupe.Workflow) -> None:
         stock = site.stock
         await w.call(stock, "k", stock.add, 5).undo(stock, "k", stock.add, by=-4)
-        await asyncio.wait_for(w.signal(Approve), 0.001)
+        raise troupe.StepFailed("no")
 
-    assert outcome(site, flow, declare=declare).startswith("failed: TimeoutError")
+    assert outcome(site, flow, declare=declare) == "failed: no"
     assert site.cluster.client.ref(site.stock, "k").call(site.stock.add, 0) == 1
 
 
-def test_the_default_cancellation_waits_for_a_step_and_interrupts_once(site):
+def test_a_stored_run_keeps_the_rule_interrupt_under_the_new_version(site, monkeypatch):
+    begin_runs_with(monkeypatch, "interrupt")
     gate = threading.Event()
 
     def reserve() -> str:
@@ -516,7 +518,7 @@ def test_the_default_cancellation_waits_for_a_step_and_interrupts_once(site):
         made = await w.step("reserve", reserve)
         try:
             await asyncio.sleep(3600)
-        except troupe.Cancelled:
+        except troupe.RunCancelled:
             await w.signal(Approve)
             return f"released {made}"
 
@@ -525,7 +527,10 @@ def test_the_default_cancellation_waits_for_a_step_and_interrupts_once(site):
     run.cancel()
     gate.set()
     wait_until(lambda: run.status().steps == 3)
-    site.deploy(flow, cancellation="stop")  # The rule is fixed at a run's start.
+    monkeypatch.undo()
+    with pytest.raises(troupe.Error, match="follow the steps in the changelog, and raise"):
+        site.deploy(flow)
+    site.deploy(flow, 2)
     run.signal(Approve(True))
     assert run.result() == "released booking"
 
@@ -559,7 +564,7 @@ def test_a_cancellation_ends_the_retries_that_a_restart_waits_for(site):
             w.restart(again=False)
         await w.sleep(HOUR)
 
-    run = site.deploy(flow, cancellation="stop")
+    run = site.deploy(flow)
     run.start(True)
     wait_until(tried.is_set)
     run.cancel()
@@ -684,11 +689,6 @@ def test_the_released_engine_is_imported_only_for_its_runs():
     subprocess.run([sys.executable, "-c", "import sys, conformance_app as c; c.app.schema(); "
                     "assert 'troupe._workflow.released' not in sys.modules"], check=True,
                    cwd=os.path.dirname(__file__))
-
-
-def test_a_worker_advises_once_on_the_workflows_without_a_rule_for_cancellation(site, caplog):
-    site.deploy(exits, declare=lambda app: app.workflow(cancellation="interrupt")(spins))
-    assert caplog.text.count("cancelling a run of W only") == 1
 
 
 def test_a_watch_after_the_result_has_the_events_since_the_start(site):

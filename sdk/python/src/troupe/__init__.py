@@ -8,8 +8,8 @@ from ._definitions.actors import api, internal, query, response
 from ._definitions.context import Address, Context, Cron, Every, Message, Request, Response
 from ._definitions.tables import Table
 from ._definitions.workflows import RunStatus, WorkflowType
-from ._errors import (Cancelled, DefinitionError, Error, Reject, Retry, RunCancelled, StepFailed,
-                      StepTimeout, StepUncertain)
+from ._errors import (DefinitionError, Error, Reject, Retry, RunCancelled, StepFailed, StepTimeout,
+                      StepUncertain)
 from ._values.codecs import Exact, Retired
 from ._workflow.attempts import Attempt, attempt
 from ._workflow.context import RunRef, Steps, Workflow, current_workflow
@@ -17,10 +17,10 @@ from ._workflow.effects import Limit
 from ._workflow.steps import FunctionStep, Step, Winner
 
 __all__ = [
-    "Address", "App", "AsyncClient", "AsyncRef", "AsyncRun", "Attempt", "Cancelled", "Client",
-    "Context", "Cron", "DefinitionError", "Error", "Every", "Exact", "FunctionStep", "IssuedToken",
-    "Limit", "Message", "Observed", "Permission", "Ref", "Reject", "Request", "Response", "Retired",
-    "Retry", "Run", "RunCancelled", "RunEvent", "RunRef", "RunStatus", "Step", "StepFailed",
-    "StepTimeout", "StepUncertain", "Steps", "Table", "Winner", "Workflow", "WorkflowType", "api",
-    "attempt", "current_workflow", "internal", "query", "response",
+    "Address", "App", "AsyncClient", "AsyncRef", "AsyncRun", "Attempt", "Client", "Context", "Cron",
+    "DefinitionError", "Error", "Every", "Exact", "FunctionStep", "IssuedToken", "Limit", "Message",
+    "Observed", "Permission", "Ref", "Reject", "Request", "Response", "Retired", "Retry", "Run",
+    "RunCancelled", "RunEvent", "RunRef", "RunStatus", "Step", "StepFailed", "StepTimeout",
+    "StepUncertain", "Steps", "Table", "Winner", "Workflow", "WorkflowType", "api", "attempt",
+    "current_workflow", "internal", "query", "response",
 ]

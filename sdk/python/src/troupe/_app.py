@@ -8,14 +8,14 @@ import signal
 import threading
 from collections.abc import Callable, Coroutine, Iterator, Sequence
 from datetime import timedelta
-from typing import Any, Concatenate, ParamSpec, TypeVar, overload
+from typing import Any, Concatenate, Literal, ParamSpec, TypeVar, overload
 
 from typing_extensions import Unpack
 
 from ._definitions.actors import ActorType, target_of
 from ._definitions.app import AppDefinition
 from ._definitions.context import Context, checked_key
-from ._definitions.workflows import Cancellation, WorkflowType
+from ._definitions.workflows import WorkflowType
 from ._errors import DefinitionError, Error, log
 from ._network.connection import Access, Connection
 from ._values.codecs import seconds
@@ -69,6 +69,13 @@ def _on_signal(stop: Callable[[], None]) -> Iterator[None]:
             signal.signal(number, handler)
 
 
+def _check_cancellation(owner: str, cancellation: object) -> None:
+    if cancellation not in ("strict", None):
+        raise DefinitionError(f"{owner}: cancellation={cancellation!r} was removed, because every "
+                              "new run is either done or undone; follow the steps in the "
+                              "changelog, remove the option, and raise the app's version")
+
+
 def _released_run(workflow: WorkflowType[..., Any], fields: dict[str, Any]) -> object:
     from ._workflow.released.runs import RunActor
     return RunActor(workflow, fields)
@@ -81,14 +88,14 @@ def _released_step(workflow: WorkflowType[..., Any], fields: dict[str, Any]) -> 
 
 class App(AppDefinition):
     """Raise `version` when the schema or the steps of a workflow change. `shards` is a power of
-    two, which `troupectl app reshard` changes. `cancellation` is the default for its workflows."""
+    two, which `troupectl app reshard` changes. `cancellation="strict"` has no effect."""
 
     def __init__(self, name: str, *, version: int = 1, shards: int = 1,
                  idempotency_key_ttl: timedelta = timedelta(hours=24),
                  workflow_retention: timedelta = timedelta(days=7),
-                 cancellation: Cancellation | None = None) -> None:
+                 cancellation: Literal["strict"] | None = None) -> None:
         super().__init__(name, version, shards, idempotency_key_ttl, workflow_retention)
-        self._cancellation = cancellation
+        _check_cancellation(f"the app {name}", cancellation)
 
     @overload
     def actor(self, cls: type[A], /) -> type[A]: ...
@@ -96,12 +103,13 @@ class App(AppDefinition):
     @overload
     def actor(self, /, *, name: str | None = None, event: object = None,
               indexes: Sequence[str] = (), expiry: timedelta | None = None,
-              timeout: timedelta | None = None, retry_exceptions: bool = False,
+              timeout: timedelta | None = None, retry_exceptions: bool | None = None,
               shard_separator: str | None = None) -> Callable[[type[A]], type[A]]: ...
 
     def actor(self, cls: type | None = None, /, *, name: str | None = None, **options: Any) -> Any:
-        """Declares an actor type, whose annotated attributes are its stored fields. With
-        `retry_exceptions`, a command that raises anything but Reject runs again after a pause."""
+        """Declares an actor type, whose annotated attributes are its stored fields. A command that
+        raises anything but Reject runs again after a pause, unless a caller waits for it. With
+        `retry_exceptions=True` that one does too, and with `False` none does."""
         def declare(cls: type) -> type:
             declared = ActorType(self.name, self._known, cls, name or cls.__name__, **options)
             self._add(declared, cls)
@@ -116,22 +124,22 @@ class App(AppDefinition):
 
     @overload
     def workflow(self, /, *, name: str | None = None, signals: Sequence[type] = (),
-                 step_timeout: timedelta = ..., cancellation: Cancellation = ...,
+                 step_timeout: timedelta = ..., cancellation: Literal["strict"] = ...,
                  shard_separator: str | None = None, progress: object = None) -> Callable[
         [Callable[Concatenate[Workflow, P], Coroutine[Any, Any, R]]], WorkflowType[P, R]]: ...
 
     def workflow(self, function: Callable[..., Any] | None = None, /, *, name: str | None = None,
                  signals: Sequence[type] = (), step_timeout: timedelta = timedelta(seconds=60),
-                 cancellation: Cancellation | None = None,
+                 cancellation: Literal["strict"] | None = None,
                  shard_separator: str | None = None, progress: object = None) -> Any:
         """Declares a workflow: an `async` function whose parameters after `w` are its input.
-        With `cancellation="strict"`, a run is either done or undone, together with its children.
-        `progress` is the type that `w.set_progress` takes."""
+        A run is done, undone or stuck, together with its children. `progress` is the type that
+        `w.set_progress` takes."""
         def declare(function: Callable[..., Any]) -> WorkflowType[Any, Any]:
+            _check_cancellation(f"the workflow {name or function.__name__}", cancellation)
             declared: WorkflowType[Any, Any] = WorkflowType(
-                self, function, name or function.__name__, signals, step_timeout,
-                cancellation or self._cancellation, shard_separator, progress, _released_run,
-                _released_step)
+                self, function, name or function.__name__, signals, step_timeout, shard_separator,
+                progress, _released_run, _released_step)
             self._add(declared._runs, function)
             self._add(declared._steps, function)
             self._workflows[declared.name] = declared
@@ -142,7 +150,8 @@ class App(AppDefinition):
     def on_start(self, actor: type[A], key: str,
                  handler: Callable[Concatenate[A, Context, P], object], /,
                  *args: P.args, **kwargs: P.kwargs) -> None:
-        """Declares a message that the cluster sends when the app starts."""
+        """Declares a message that the cluster sends whenever a version of the app becomes active,
+        so its handler must be safe to repeat."""
         target = target_of(self, actor)
         checked_key(key)
 

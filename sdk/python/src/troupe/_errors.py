@@ -130,28 +130,32 @@ class Mismatch(ValueError):
 class StepFailed(Exception):
     """A step of a workflow was rejected. If nothing catches this, the run has failed."""
 
-    # If the called handler threw: the number of steps that the run had at the delivery.
+    # Under an earlier rule, if the called handler threw: the run's steps at the delivery.
     _bug_at_step: int | None = None
 
 
-class Cancelled(StepFailed):
-    """The run was cancelled. Raised once, by a wait for a sleep, a signal or a child, under the
-    default rule `cancellation="interrupt"`."""
-
-
 class RunCancelled(Exception):
-    """A run with the rule "strict" or "stop" was cancelled. Raised by every step that is not
-    shielded. A strict run fails even if its function catches this."""
+    """The run was cancelled. Raised by every step that is not shielded. A run whose function has
+    received this is undone and fails, whatever the function returns."""
 
 
-class StepTimeout(StepFailed, TimeoutError):
-    """The deadline of `Step.within` came first. The step itself continues. If nothing catches
-    this, a strict run is stuck, and any other fails."""
+class StepTimeout(TimeoutError):
+    """The deadline of `Step.within` came first. The step continues until the function ends, and is
+    then stopped and undone unless a later wait has received it. If nothing catches this, the run is
+    stuck."""
+
+
+class Cancelled(RunCancelled, StepFailed):
+    """In a stored run of the rule "interrupt", one wait for a sleep, signal or child raises it."""
+
+
+# In a stored run of an earlier rule, `except StepFailed` also catches a deadline.
+EarlierStepTimeout = type("StepTimeout", (StepTimeout, StepFailed), {"__module__": __name__})
 
 
 class StepUncertain(Exception):
-    """A step may or may not have run. If nothing catches this, the run is stuck; but if `w.step`
-    started the step and it has an undo step, the run is undone and fails."""
+    """A step has reached its own retry limit, and may or may not have run. If the function catches
+    this, the step's undo step runs when the function ends. Otherwise the run is stuck."""
 
     _details = ""  # The stack and causes of the step's last error.
 

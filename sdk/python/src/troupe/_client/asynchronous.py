@@ -289,7 +289,8 @@ class AsyncRef(Generic[A]):
 
     async def send(self, handler: Callable[Concatenate[A, Context, P], object] | str, /,
                    *args: P.args, **kwargs: P.kwargs) -> None:
-        """Returns once a command is stored in the inbox, without waiting for its handler."""
+        """Returns once a command is stored in the inbox, without waiting for its handler. An
+        exception there is retried, and a rejection becomes a dead letter."""
         await self._call(handler, args, kwargs, waits=False)
 
     @overload
@@ -426,8 +427,9 @@ class AsyncRun(Generic[P, R]):
         self._awaited_cursor = ""  # The value of `_start_cursor` at the last call of `result`.
 
     async def start(self, /, *args: P.args, **kwargs: P.kwargs) -> bool | None:
-        """A repeat with the same input changes nothing, and another input is rejected. With the
-        option `reuse_key`, it returns whether a run has begun."""
+        """Returns whether a run has begun. A repeat with the same input changes nothing, and
+        another input is rejected. A cluster below feature level 8 says so only with `reuse_key`,
+        and the result is otherwise None."""
         given = self._workflow._input(args, kwargs)
         self._validate("start", given)
         return await self._start("", given)
@@ -436,7 +438,7 @@ class AsyncRun(Generic[P, R]):
         name = ("start-again" if self._reuses_key else "start") + suffix
         reply = await self._ref._post(name, message)
         self._start_cursor = reply.cursor
-        if not self._reuses_key:
+        if reply.value is None:
             return None
         has_begun = bool(reply.value["started"])
         for original in self._originals if has_begun else ():  # Their cursors are the old run's.
@@ -466,8 +468,8 @@ class AsyncRun(Generic[P, R]):
 
     async def start_and_signal(self, signal: object, /,
                                *args: P.args, **kwargs: P.kwargs) -> bool | None:
-        """Starts the run unless it exists, and signals it, both or neither. An unfinished run
-        keeps its input. It returns the same as `start`.
+        """Starts the run unless it exists, and signals it, both or neither. It returns the same
+        as `start`, and likewise rejects another input.
 
             await cart.start_and_signal(Add("nut"), customer="ann")
         """

@@ -1,18 +1,22 @@
 """What a class and its decorated methods declare: an actor type and its handlers."""
 
+import copy
 import dataclasses
 import inspect
 import re
+from collections import deque
 from collections.abc import Callable, Sequence
 from datetime import timedelta
-from typing import Any, Protocol, TypeVar
+from typing import Any, ClassVar, Protocol, TypeVar, get_origin
 
 import pydantic
 
 from .._errors import DefinitionError, misdeclared
 from .._lazy import lazy
 from .._values.codecs import (REQUIRED, VOID, ZERO, Codec, Field, Mismatch, Record, Types,
-                              check_name, constructor_of, fields_of, hints_of, milliseconds)
+                              check_name, constructor_of, fields_of, has_struct, hints_of,
+                              milliseconds)
+from .._values.unstored import Unstored
 from .rows import Rows
 from .tables import Table, TableType, is_table
 
@@ -58,6 +62,8 @@ class Handler:
         self.is_async = inspect.iscoroutinefunction(function)
         self.params = Record().define(known, params)
         self._validating = Record().define(known.receiving, params)
+        self._objects = [name for name, each in self.params.schema.items()
+                         if has_struct(each["type"])]
         self._known, self._fields = known, params
         self.result = result
         self._order = [each.name for each in params]
@@ -65,8 +71,14 @@ class Handler:
                           and not each.factory}
 
     def validate(self, encoded: dict[str, Any]) -> dict[str, Any]:
-        """The arguments for the function. Each call gets its own copy of a default."""
-        return self._validating.decode(self.params.with_defaults(encoded))
+        """The arguments for the function. Each call gets its own copy of a default. A class's
+        validators have run in the sender, so here they only check a copy of the object."""
+        whole = self.params.with_defaults(encoded)
+        values = self._validating.decode(whole)
+        if self._objects:
+            sent = self.params.decode({name: whole[name] for name in whole.keys() & self._objects})
+            values |= {name: sent[name] for name in sent.keys() & self._objects}
+        return values
 
     @lazy
     def upgrade(self) -> Callable[[dict[str, Any]], dict[str, Any]]:
@@ -136,10 +148,12 @@ def _checked_separator(name: str, separator: object) -> str:
 class ActorType:
     """Hints are resolved at the first use, so that they may name classes further down."""
 
+    is_of_earlier_engine = False  # Its turns run the workflows of `_workflow.released`.
+
     def __init__(self, app: str, known: Types, cls: type, name: str, *, event: Any = None,
                  indexes: Sequence[str] = (), expiry: timedelta | None = None,
                  timeout: timedelta | None = None, shard_separator: str | None = None,
-                 retry_exceptions: bool = False) -> None:
+                 retry_exceptions: bool | None = None) -> None:
         self.app = app
         self.cls = cls
         self.name = check_name(name)
@@ -208,6 +222,18 @@ class ActorType:
             raise misdeclared(self.cls, error) from None
 
     @lazy
+    def unstored(self) -> Unstored:
+        return Unstored(self.cls, {*self.state.schema, *self.tables})
+
+    @lazy
+    def _private_collections(self) -> dict[str, Any]:
+        """All actors would share the list of `_seen: list[str] = []`, and no change be noticed."""
+        hints = hints_of(self.cls) if self._is_plain else {}
+        return {name: getattr(self.cls, name) for name, hint in hints.items()
+                if name.startswith("_") and ClassVar not in (hint, get_origin(hint))
+                and isinstance(getattr(self.cls, name, None), (list, dict, set, deque))}
+
+    @lazy
     def event(self) -> Codec:
         try:
             return self._known.result(self._event)
@@ -243,7 +269,13 @@ class ActorType:
 
     def load(self, state: dict[str, Any], rows: Rows | None = None) -> Any:
         values = self.state.decode(state)
-        return self._construct(self._with_tables(values, rows) if self.tables else values)
+        return self._new(self._with_tables(values, rows) if self.tables else values)
+
+    def _new(self, values: dict[str, Any]) -> Any:
+        actor = self._construct(values)
+        for name, default in self._private_collections.items():
+            vars(actor).setdefault(name, copy.deepcopy(default))
+        return actor
 
     def _with_tables(self, values: dict[str, Any], rows: Rows | None) -> dict[str, Any]:
         for name, table in self.tables.items():
@@ -256,27 +288,22 @@ class ActorType:
         state = turn.get("state_with_retired", turn["state"])
         record = self._state_with_retired
         values = record.decode(record.with_defaults(state)) if record else self.state.decode(state)
-        old = self._construct(self._with_tables(values, rows))
+        old = self._new(self._with_tables(values, rows))
+        before = self.unstored.snapshot(old)
         self.migrate(old, context, turn["state_version"])
         if not record:
+            self.unstored.check(old, lambda: self.load(state, rows), before)
             return old
-        actor = self.load(self.save(old), rows)
-        for name, value in getattr(old, "__dict__", {}).items():
-            if name.startswith("_"):
-                vars(actor)[name] = value
-        return actor
+        return self.load(self.save(old, before), rows)
 
-    def save(self, actor: Any) -> dict[str, Any]:
+    def save(self, actor: Any, before: dict[str, Any]) -> dict[str, Any]:
+        """`before` is the snapshot of its unstored attributes when it was loaded."""
         state = self.state.encode_attributes(actor)
         for name, table in self.tables.items():
             if getattr(getattr(actor, name, None), "_type", None) is not table:
                 raise Mismatch("is a table, which cannot be assigned; use put or clear", name)
-        if self._is_plain and len(actor.__dict__) == len(state) + len(self.tables):
-            return state
-        for name in getattr(actor, "__dict__", ()):
-            if not (name in self.state.schema or name in self.tables or name.startswith("_")):
-                raise Mismatch("is not a field and would be lost; declare it in the class with a "
-                               "type hint, or start its name with _", name)
+        if not self.is_of_earlier_engine:
+            self.unstored.check(actor, lambda: self.load(state), before)
         return state
 
     def check(self, state: dict[str, Any]) -> None:

@@ -170,7 +170,8 @@ class Context:
 
     def start(self, workflow: WorkflowType[P, Any], key: str, /,
               *args: P.args, **kwargs: P.kwargs) -> Message:
-        """Starts a run of a workflow of this app."""
+        """Starts a run of a workflow of this app. If the key is in use, even by a finished run, the
+        message becomes a dead letter."""
         return Message(self._send(workflow.name, key, "start", workflow._input(args, kwargs)))
 
     def start_again(self, workflow: WorkflowType[P, Any], key: str, /,

@@ -9,7 +9,7 @@ import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, make_dataclass
 from datetime import datetime, timedelta
-from typing import Annotated, Any, Generic, Literal, ParamSpec, TypeVar, get_args, get_origin
+from typing import Annotated, Any, Generic, ParamSpec, TypeVar, get_args, get_origin
 
 from .._errors import DefinitionError, misdeclared
 from .._lazy import lazy
@@ -19,10 +19,12 @@ from .actors import ActorType, Catalog, Handler, signature_of
 
 P = ParamSpec("P")
 R = TypeVar("R", covariant=True)
-Cancellation = Literal["interrupt", "stop", "strict"]
 # Makes an actor of the released engine from its fields.
 Loader = Callable[["WorkflowType[..., Any]", dict[str, Any]], object]
 PAGE_MAX = 100
+# This handler is never called. It tells the nodes that new runs of this version can have rules 8,
+# and it keeps this SDK from registering under a version that an earlier one has.
+RULES_MARKER = "troupe_rules_8"
 _ROUTES = ("start", "cancel", "resume", "status", "steps")
 _Count = Annotated[int, Codec("uint32", same, int)]
 
@@ -103,21 +105,16 @@ class WorkflowType(Generic[P, R]):
     or `Context.start`."""
 
     def __init__(self, app: Catalog, function: Callable[..., Any], name: str,
-                 signals: Sequence[type], step_timeout: timedelta,
-                 cancellation: Cancellation | None, shard_separator: str | None,
+                 signals: Sequence[type], step_timeout: timedelta, shard_separator: str | None,
                  progress: Any, load_run: Loader, load_step: Loader) -> None:
         if not inspect.iscoroutinefunction(function):
             raise misdeclared(function, "a workflow must be an async function")
-        if cancellation not in ("interrupt", "stop", "strict", None):
-            raise misdeclared(function, 'cancellation must be "strict", "stop" or "interrupt", not '
-                                        f"{cancellation!r}")
         self.name = name
         self.__doc__ = function.__doc__
         self._app = app
         self._function = function
         self._progress_hint = progress
         self._load_run, self._load_step = load_run, load_step
-        self._cancellation = cancellation
         self._signals: dict[type, str] = {}
         for kind in signals:
             route = re.sub(r"(?<=[a-z0-9])(?=[A-Z])", "_", kind.__name__).lower()
@@ -221,10 +218,12 @@ def _forward(method: str, *leading: object) -> Callable[..., Any]:
 
 
 class _RunType(ActorType):
+    is_of_earlier_engine = True
+
     def __init__(self, workflow: WorkflowType[Any, Any], shard_separator: str | None) -> None:
         app = workflow._app
         super().__init__(app.name, app._known, RunFields, workflow.name, indexes=["phase"],
-                         shard_separator=shard_separator)
+                         shard_separator=shard_separator, retry_exceptions=False)
         self._options["is_workflow"] = True
         self._workflow = workflow
         self.responses = {"troupe_response": _forward("troupe_response")}
@@ -253,6 +252,7 @@ class _RunType(ActorType):
             handler("troupe_cancel_child", "internal", tag),
             handler("troupe_check_child", "internal", tag),
             handler("troupe_wake", "internal"),
+            handler(RULES_MARKER, "internal"),
             handler("start", "api", *workflow._signature[0]),
             handler("cancel", "api"),
             handler("resume", "api"),
@@ -265,10 +265,12 @@ class _RunType(ActorType):
 
 
 class _StepType(ActorType):
+    is_of_earlier_engine = True
+
     def __init__(self, workflow: WorkflowType[Any, Any], timeout: timedelta) -> None:
         app = workflow._app
         super().__init__(app.name, app._known, type(workflow.name, (), {}),
-                         f"{workflow.name}_step", timeout=timeout)
+                         f"{workflow.name}_step", timeout=timeout, retry_exceptions=False)
         self._workflow = workflow
 
     def load(self, state: dict[str, Any], rows: object = None) -> Any:

@@ -389,6 +389,12 @@ def is_struct(hint: Any) -> bool:
         dataclasses.is_dataclass(hint) or issubclass(hint, pydantic.BaseModel))
 
 
+def has_struct(described: Any) -> bool:
+    """For a type as in a registration."""
+    return isinstance(described, dict) and (
+        "struct" in described or any(map(has_struct, described.values())))
+
+
 def struct_name(cls: type) -> str:
     """A generic model has a name such as "Page[int]"."""
     return re.sub(r"\W+", "_", cls.__name__.rstrip("]"))
@@ -789,14 +795,14 @@ class Types:
         check = _instance(cls, f"a {cls.__name__}")
         is_open = getattr(cls, "model_config", {}).get("extra") == "allow"
         is_model = issubclass(cls, pydantic.BaseModel)
-        check_unstored = None if self._is_one_way else _unstored.check_for(cls)
+        unstored = _unstored.Unstored(cls, _names_of_fields(cls))
 
         def encode(value: Any) -> dict[str, Any]:
             if (is_open if type(value) is cls else not self._narrows) and not self._is_one_way:
                 _check_nothing_is_lost(cls, check(value))
             encoded = record.encode_attributes(check(value))
-            if check_unstored:
-                check_unstored(value)
+            if not self._is_one_way and (type(value) is cls or not self._narrows):
+                unstored.check(value, lambda: decode(encoded))
             if is_model and not self._is_one_way:
                 if unset := encoded.keys() - value.__pydantic_fields_set__:
                     self._mark_unset(encoded, unset, record.schema)

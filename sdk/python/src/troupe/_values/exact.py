@@ -14,6 +14,7 @@ import pydantic
 from pydantic_core import to_json
 
 from .._errors import DefinitionError, Mismatch
+from . import unstored
 
 _CONFIG = pydantic.ConfigDict(ser_json_bytes="base64", val_json_bytes="base64",
                               ser_json_inf_nan="strings")
@@ -107,6 +108,12 @@ def _check_nothing_is_ignored(given: Any, kept: Any) -> None:
             raise error.inside(place) from None
 
 
+def _has_same_private_attributes(one: pydantic.BaseModel, other: pydantic.BaseModel) -> bool:
+    return not unstored.is_checked.get() or all(
+        unstored.is_equivalent(getattr(one, name, None), getattr(other, name, None))
+        for name in one.__private_attributes__)
+
+
 def is_same(one: Any, other: Any) -> bool:
     """`==` takes an enum member for its text, and finds no time in a repeated hour equal."""
     if isinstance(one, enum.Enum) or isinstance(other, enum.Enum):
@@ -122,7 +129,8 @@ def is_same(one: Any, other: Any) -> bool:
                     and getattr(one, "maxlen", None) == getattr(other, "maxlen", None))
         if isinstance(one, pydantic.BaseModel):
             names = [*type(one).model_fields, "__pydantic_extra__"]
-            return all(is_same(getattr(one, name), getattr(other, name)) for name in names)
+            return (all(is_same(getattr(one, name), getattr(other, name)) for name in names)
+                    and _has_same_private_attributes(one, other))
         if dataclasses.is_dataclass(one):
             return all(is_same(getattr(one, field.name), getattr(other, field.name))
                        for field in dataclasses.fields(one) if field.init or field.compare)

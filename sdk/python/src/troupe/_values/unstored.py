@@ -1,55 +1,96 @@
-"""Notices a value in an attribute that is no field of its struct, and so would be lost.
+"""Rejects a value in an attribute that is no field of its class, and so would be lost.
 
-Storing such an attribute would change the schema of a released app.
+Storing such an attribute would change the schema of a released app. A `cached_property` and a field
+with `compare=False` declare that they are no part of the value.
 """
 
+import contextlib
 import dataclasses
-from collections.abc import Callable
+import enum
+import functools
+from collections import deque
+from collections.abc import Callable, Iterator
 from contextvars import ContextVar
 from typing import Any
 
 import pydantic
 
-from .._errors import Mismatch, log
+from .._errors import Mismatch
 
-is_strict = ContextVar("troupe.is_strict", default=False)  # In a simulated handler.
-_PLAIN = (list, dict, set, int, float, str)
-
-
-def _defaults_of(cls: Any) -> dict[str, Any]:
-    """Another factory may make a resource, such as a lock."""
-    if issubclass(cls, pydantic.BaseModel):
-        found: dict[str, Any] = cls.__private_attributes__
-    else:
-        found = {each.name: each for each in dataclasses.fields(cls)
-                 if not each.init and each.compare}
-    return {name: each.default_factory() if each.default_factory in _PLAIN else each.default
-            for name, each in found.items()
-            if each.default_factory in (None, dataclasses.MISSING, *_PLAIN)}
+# False in a run of an earlier rule, which may have recorded such values without the attribute.
+is_checked = ContextVar("troupe.is_checked", default=True)
+_MISSING = object()
+_LEVELS_MAX = 16
 
 
-def _equals(found: Any, default: Any) -> bool:
+@contextlib.contextmanager
+def unchecked() -> Iterator[None]:
+    token = is_checked.set(False)
     try:
-        return found is default or bool(found == default)
+        yield
+    finally:
+        is_checked.reset(token)
+
+
+class Unstored:
+    """The attributes of one class's objects, other than its stored `fields`."""
+
+    def __init__(self, cls: type, fields: set[str]) -> None:
+        own = dataclasses.fields(cls) if dataclasses.is_dataclass(cls) else ()
+        self._cls = cls
+        self._declared = [each.name for each in own if not each.init and each.compare]
+        self._declared += getattr(cls, "__private_attributes__", ())
+        # Python itself sets the last one in an object of a generic class.
+        self._known = fields | {each.name for each in own} | {"__orig_class__"}
+
+    def of(self, value: Any) -> dict[str, Any]:
+        names, own = self._declared, getattr(value, "__dict__", {})
+        if not self._known.issuperset(own):
+            names = names + [name for name in own if name not in self._known and not isinstance(
+                getattr(self._cls, name, None), functools.cached_property)]
+        return {name: getattr(value, name, _MISSING) for name in names} if names else {}
+
+    def snapshot(self, value: Any) -> dict[str, Any]:
+        """For `check`, which then also sees the changes that were made in place."""
+        return {name: _copied(each, _LEVELS_MAX) for name, each in self.of(value).items()}
+
+    def check(self, value: Any, load: Callable[[], Any],
+              before: dict[str, Any] | None = None) -> None:
+        """`load` gives the value as it would come back. An attribute may also be as `before`."""
+        found = self.of(value)
+        if before is not None:
+            found = {name: each for name, each in found.items() if name not in before
+                     or not is_equivalent(_copied(each, _LEVELS_MAX), before[name])}
+        if not found or not is_checked.get():
+            return
+        loaded = load()
+        for name, each in found.items():
+            if not is_equivalent(each, getattr(loaded, name, _MISSING)):
+                raise Mismatch(f"would be lost, because it is not a stored field of "
+                               f"{self._cls.__name__}; make it a field with a type hint, without a "
+                               "leading _ or init=False, or else a property", name)
+
+
+def _copied(value: Any, levels: int) -> Any:
+    """Only data is copied, because a resource such as a client may not allow that."""
+    if not levels:
+        return None
+    if isinstance(value, dict):
+        return {key: _copied(each, levels - 1) for key, each in list(value.items())}
+    if isinstance(value, (list, tuple, deque)):
+        return [_copied(each, levels - 1) for each in list(value)]
+    if isinstance(value, pydantic.BaseModel) or dataclasses.is_dataclass(type(value)):
+        return _copied(getattr(value, "__dict__", None), levels)
+    return value.copy() if isinstance(value, (set, bytearray)) else value
+
+
+def is_equivalent(found: Any, loaded: Any) -> bool:
+    """An object without a value of its own, such as a lock, stands for any other of its class."""
+    has_value = (getattr(type(found), "__eq__") is not object.__eq__
+                 or isinstance(found, enum.Enum) or callable(found))
+    if found is loaded or type(found) is type(loaded) and not has_value:
+        return True
+    try:
+        return bool(found == loaded)
     except Exception:  # As with an array of NumPy.
         return False
-
-
-def check_for(cls: type) -> Callable[[Any], None] | None:
-    """It may be a cache, so only a simulation rejects it, unless it is private or derived."""
-    defaults = _defaults_of(cls)
-    warned: set[str] = set()
-
-    def check(value: Any) -> None:
-        for name, default in defaults.items():
-            if _equals(getattr(value, name, default), default):
-                continue
-            if is_strict.get() and not (name.startswith("_") or hasattr(cls, "__post_init__")):
-                raise Mismatch("would be lost, because a field with init=False is not stored; "
-                               "remove that, or add compare=False if it is a cache", name)
-            if name not in warned:
-                warned.add(name)
-                log.warning("%s.%s is not stored or sent; to keep its value, make it an ordinary "
-                            "field or a property", cls.__name__, name)
-
-    return check if defaults else None

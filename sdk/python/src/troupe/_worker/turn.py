@@ -16,7 +16,7 @@ from .._definitions.app import AppDefinition
 from .._definitions.context import Context, Response
 from .._definitions.rows import Reader, Rows, Stale
 from .._errors import CodedReject, Error, Reject, Retry, bounded, describe, log
-from .._values import unstored as _unstored
+from .._values import unstored
 from .._values.codecs import VOID, Codec, Mismatch, milliseconds
 from .._values.sizes import LEVELS_MAX, check_size
 from .._variables import await_through, fresh_context
@@ -34,13 +34,14 @@ class Turn:
     __slots__ = ("id", "is_done", "task", "rejections", "_app", "_type", "_turn", "_items",
                  "_results", "_bytes", "_deadline", "_state", "_actor", "_is_outdated", "_context",
                  "_function", "_result", "_awaited", "_variables", "_rows", "_span", "_destroyed",
-                 "_may_retry")
+                 "_may_retry", "_unstored")
     is_simulated = False
     _context: Context
     _function: Callable[..., Any] | None
     _result: Codec
-    _may_retry: bool  # An exception would come from the handler, and its type retries those.
+    _may_retry: bool  # An exception would come from the handler, and is retried.
     _destroyed: dict[str, Any] | None  # The state at `c.destroy()`.
+    _unstored: dict[str, Any]  # The actor's other attributes when it was loaded.
     _variables: contextvars.Context
 
     def __init__(self, app: AppDefinition, turn: dict[str, Any],
@@ -120,12 +121,12 @@ class Turn:
         item = self._items[len(self._results)]
         context = self._context = Context(self._app, self._type, self._turn, item)
         note_handler(context)
-        if self.is_simulated:
-            _unstored.is_strict.set(True)
+        if self._type.is_of_earlier_engine:
+            unstored.is_checked.set(False)
         context._on_destroy = self._note_destroy
         self._function = self._destroyed = None
         self._may_retry = False
-        retries = self._type.retries_exceptions and item["kind"] != "query"
+        retries = self._retries_exceptions(item)
         if rows := self._rows:
             rows.begin()
         try:
@@ -141,6 +142,7 @@ class Turn:
                 self._actor = (self._type.load_migrated(self._turn, context, rows)
                                if self._is_outdated and self._type.migrate
                                else self._type.load(self._state, rows))
+                self._unstored = self._type.unstored.snapshot(self._actor)
             actor = self._actor
             if item["kind"] == "response":
                 self._result = VOID
@@ -166,6 +168,12 @@ class Turn:
         except BaseException as error:  # Even sys.exit() fails only this item.
             self._fail(error)
 
+    def _retries_exceptions(self, item: dict[str, Any]) -> bool:
+        """By default only if no caller waits, since a caller would otherwise see the failure."""
+        if (chosen := self._type.retries_exceptions) is not None:
+            return chosen and item["kind"] != "query"
+        return item["kind"] in ("message", "timer", "response") or bool(item.get("async"))
+
     def _check(self, item: dict[str, Any]) -> None:
         """A validator may raise anything, as `assert` does. The node would accept the start or
         signal after any result but this rejection."""
@@ -182,7 +190,7 @@ class Turn:
             self._rows.is_destroyed = True
         if self._actor is not None and not self._type.has_warned_of_destroy:
             with contextlib.suppress(Mismatch):
-                self._destroyed = self._type.save(self._actor)
+                self._destroyed = self._type.save(self._actor, self._unstored)
 
     def _response(self, item: dict[str, Any]) -> tuple[Callable[..., Any], Response[Any]]:
         name, _, note = item["tag"].partition(":")
@@ -210,7 +218,7 @@ class Turn:
             rows.store_changes(getattr(self._actor, name, None) for name in self._state)
         state = self._state
         if context._item["kind"] != "query":
-            state = self._type.save(self._actor)
+            state = self._type.save(self._actor, self._unstored)
             if self._destroyed not in (None, state):  # Released programs may rely on that.
                 self._type.has_warned_of_destroy = True
                 log.warning("%s changes its state after c.destroy(), which deletes that too", self)
@@ -248,11 +256,15 @@ class Turn:
             pause_ms = _backoff.pause_ms(self._context.attempt, _RETRY_MS_MIN, _RETRY_MS_MAX,
                                          has_jitter=not self.is_simulated)
             log.warning("%s failed, and runs again in %d ms", self, pause_ms, exc_info=error)
-            self._end(to_json({"retry_ms": pause_ms}), is_last=True)
+            self._retry_after(describe(error, self._function), pause_ms)
         else:
             problem = describe(error, self._function)
             log.error("%s failed: %s", self, problem, exc_info=error)
             self._end(to_json({"error": problem}))
+
+    def _retry_after(self, problem: str, pause_ms: int) -> None:
+        shown = {"error": problem} if self._turn.get("retry_errors") else {}
+        self._end(to_json({"retry_ms": pause_ms, **shown}), is_last=True)
 
     def _end(self, result: bytes, is_last: bool = False) -> None:
         self._context._is_open = False

@@ -22,6 +22,7 @@ from urllib.parse import quote, urlencode
 from pydantic_core import to_json
 
 from .._definitions.app import AppDefinition
+from .._definitions.workflows import RULES_MARKER
 from .._errors import Error, log
 from .._network.connection import EXACT_JSON, FORWARDED, Connection, is_transient
 from .._workflow.live.records import SDK_LEVEL
@@ -58,6 +59,8 @@ _PROXY_FAILURES_MIN = 3  # Before a warning, because a proxy's next node may wor
 # Every node would say the same.
 _VERDICTS = ("invalid_argument", "refused", "superseded", "too_large")
 _RETIRING = ("in C++, with TROUPE_RETIRED_FIELDS", "with Annotated[T, troupe.Retired]")
+_NEW_RULES = ("; this SDK changes how runs are cancelled and undone; follow the steps in the "
+              "changelog, and raise the app's version")
 _TOO_OLD = ("this SDK needs a cluster of 0.6.0 or later whose upgrade is finished; upgrade every "
             "node, then run troupectl finish-upgrade")
 _UNKNOWN_TO_OLD_NODES = re.compile(r"\b(json_schemas|live_runs|tables): is unknown")
@@ -462,8 +465,6 @@ class Worker:
         self._has_live_runs = bool(response.get("live_runs"))
         if is_first and not self._has_live_runs:
             self._check_released_engine()
-        elif is_first and not self._system.is_simulated:
-            self._advise_on_cancellation()
         self._registration = response["registration"]
         if "warning" in response:
             log.warning("%s", response["warning"])
@@ -472,21 +473,12 @@ class Worker:
                      request.endpoint)
         return await post()
 
-    def _advise_on_cancellation(self) -> None:
-        if names := [name for name, each in self._app._workflows.items() if not each._cancellation]:
-            log.warning('cancelling a run of %s only interrupts one wait; give the app or the '
-                        'workflow cancellation="strict", or "interrupt" to keep that',
-                        ", ".join(names))
-
     def _check_released_engine(self) -> None:
-        workflows = self._app._workflows.values()
         cause = (f"version {self._app.version} of {self._app.name} uses the earlier workflow "
                  "engine; raising the version changes that")
-        options = [f'cancellation="{each._cancellation}" of {each.name}' for each in workflows
-                   if each._cancellation in ("stop", "strict")] + ["keep_runs"] * self._keep_runs
-        if options:
-            raise _refusal(f"{options[0]} needs live runs, but {cause}")
-        if workflows:
+        if self._keep_runs:
+            raise _refusal(f"keep_runs needs live runs, but {cause}")
+        if self._app._workflows:
             log.warning("%s", cause)
 
     def _on_error(self, request: _Request, error: Error) -> None:
@@ -505,7 +497,8 @@ class Worker:
             self._is_removed = True
             return
         elif code in _VERDICTS:
-            raise Error(code, error.message.replace(*_RETIRING))
+            advice = _NEW_RULES if RULES_MARKER in error.message else ""
+            raise Error(code, error.message.replace(*_RETIRING) + advice)
         elif code not in ("", "internal") and not is_transient(error) and not self._registration:
             self._rejection = error  # Such as wrong credentials, unless another node accepts them.
         self._on_failure(request.endpoint, error)

@@ -204,8 +204,8 @@ class Workflow(Steps):
 
     def child(self, workflow: WorkflowType[P, R], key: str, /,
               *args: P.args, **kwargs: P.kwargs) -> Step[R]:
-        """Starts a run of a workflow of this app, under a key that must be free. A strict run
-        owns its child: if it is undone, so is the child, even after completing."""
+        """Starts a run of a workflow of this app, under a key that must be free. If this run
+        is undone, the child runs its own undo steps, even after it has completed."""
         checked_workflow(self._engine.workflow._app, workflow)
         command = Command("child", workflow.name, workflow.name, checked_key(key),
                           workflow._start, args, kwargs, workflow._result)
@@ -227,6 +227,7 @@ class Workflow(Steps):
 
     async def race(self, /, *steps: Step[Any], **named: Step[Any]) -> Any:
         """Waits for the step that finishes first. The others continue, and consume no signal.
+        Those that no later wait receives are stopped and undone when the function ends.
 
             name, value = await w.race(approved=w.signal(Approve), late=w.sleep(day))
 

@@ -88,7 +88,8 @@ class Step(abc.ABC, Generic[T]):
 
     @abc.abstractmethod
     async def within(self, timeout: timedelta) -> T:
-        """Waits for the result, or raises StepTimeout."""
+        """Waits for the result, or raises StepTimeout. The step then continues, but is stopped and
+        undone when the function ends, unless a later wait receives it."""
 
     @overload
     def undo(self, actor: type[A], key: str, handler: Callable[Concatenate[A, Context, P], object],
@@ -99,8 +100,9 @@ class Step(abc.ABC, Generic[T]):
              *args: P.args, **kwargs: P.kwargs) -> Self: ...
 
     def undo(self, action: Any, /, *args: Any, **kwargs: Any) -> Self:
-        """Registers a step that undoes this one if the run fails or is cancelled, unless this one
-        has failed. It takes the arguments of `w.call`, or those of `w.step` after the name.
+        """Registers a step that undoes this one if the run fails, is cancelled or gives up on it,
+        unless it took no effect. It takes the arguments of `w.call`, or those of `w.step` after the
+        name. A child undoes itself, so its step takes none.
 
             room = await w.step("reserve", hotels.reserve, guest).undo(hotels.release, guest)
         """

@@ -30,7 +30,7 @@ class TroupeDurability(_private.Durability[AgentDepsT]):
 
         agent = Agent(model, name="support", capabilities=[TroupeDurability()])
 
-        @app.workflow(cancellation="strict")
+        @app.workflow
         async def ticket(w: troupe.Workflow, question: str) -> str:
             return (await agent.run(question)).output
     """

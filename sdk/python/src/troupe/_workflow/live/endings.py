@@ -4,6 +4,7 @@ import asyncio
 from typing import Any
 
 from ..._errors import Reject, RunCancelled, StepFailed, StepTimeout, StepUncertain, leaves
+from .journal import Journal
 from .steps import LiveStep
 
 
@@ -28,9 +29,11 @@ class Endings:
             self._raised[id(error)] = error, step
 
     def fails_run(self, error: BaseException, steps: int, has_stop_rule: bool,
-                  is_strict: bool) -> bool:
+                  journal: Journal) -> bool:
         """For a run that has started this many steps. Any other exception makes it stuck."""
-        if is_strict and self.is_uncaught_deadline(error):
+        if journal.is_strict and self.is_uncaught_deadline(error):
+            return False
+        if journal.has_rules_8 and isinstance(error, StepUncertain):
             return False
         if isinstance(error, StepFailed):
             # `resume` repeats a call whose handler threw, but only until the next step starts.

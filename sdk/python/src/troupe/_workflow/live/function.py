@@ -16,6 +16,9 @@ here that the function can observe may depend on a result before its delivery.
 When the function returns or raises, `_conclude` runs the undo and cleanup steps, and sets `end`.
 A bug or a difference from the journal makes the run *stuck* instead, which undoes nothing, so that
 a replay with corrected code can continue it. One thread uses a `Function` at a time.
+
+The manual describes the journals that have *rules 8*. Any other journal finishes under the earlier
+rule that it has recorded.
 """
 
 import asyncio
@@ -29,11 +32,12 @@ from collections import defaultdict
 from collections.abc import Callable, Coroutine, Generator, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from datetime import datetime, timedelta
-from typing import Any, NoReturn
+from typing import Any, NoReturn, TypeGuard
 
 from ..._definitions.workflows import WorkflowType
 from ..._errors import (Cancelled, Reject, RunCancelled, bounded, describe, details, leaves,
                         locate, log, warn_once)
+from ..._values import unstored
 from ..._values.codecs import VOID, Codec, Mismatch
 from .. import results
 from ..attempts import current as current_attempt
@@ -45,6 +49,7 @@ from . import records, repairs, undo, validation
 from .arrivals import Arrivals
 from .endings import DEADLINE_ADVICE, Endings
 from .executions import Execution, Plan, key_of, variables_for_attempts
+from .given_up import GivenUp
 from .journal import Entry, Journal, Record, is_deadline, label, only_waits
 from .loop import ONLY_STEPS, Ended, RunLoop, Task, is_shielded
 from .records import check_of_arguments
@@ -79,7 +84,7 @@ class Function:
         self._task_order = TaskOrder(journal)
         self._equal_effects: dict[tuple[str, str], int] = defaultdict(int)  # By name and check.
         self._cancelling: list[Entry] = []  # Until all branches wait.
-        self._given_up: list[LiveStep[Any]] = []  # Until the end has dealt with them.
+        self._given_up = GivenUp()
         self._time_ms: int = journal.start["time_ms"]
         self._steps = 0
         self._orders = itertools.count(1)
@@ -97,13 +102,17 @@ class Function:
         self._held: list[Callable[[], object]] = []  # Until no step is in flight.
         self._has_raised_cancelled = False
         self._cancelled_errors = 0
+        self._cancellations: list[RunCancelled] = []  # All that its tasks have got.
+        self._cancelled_tasks: list[Task] = []  # Those that one of them has ended.
+        self._has_refused = False  # The cancellation has kept a step from starting.
         self._is_in_shield = False  # Its last step is shielded.
-        self._has_lost_work = False  # The cancellation has refused a step, or cut short a child.
+        self._has_cut_child = False  # It has read a child that was pending at the cancellation.
+        self._is_restart_shielded = False
         self.failures = repairs.Failures()
         self._repair: Record = {}  # Further members of a stuck or failed `end`.
         self._deliveries = 0
         self._time_reads = 0  # Since the last step or delivery.
-        self._must_undo = False  # A `resume` has brought a cancellation.
+        self._must_undo = False  # Under an earlier rule, a `resume` has brought a cancellation.
         self._may_stick = True
         self._is_undoing = False  # Also while it cleans up.
         self._is_cleaning_up = False  # It has returned or restarted, and gets no cancellation.
@@ -118,12 +127,11 @@ class Function:
 
     def begin(self) -> None:
         journal = self._journal
-        rule = (self.workflow._cancellation if journal.is_new
+        rule = ("strict" if journal.is_new or journal.is_strict
                 else journal.options.get("cancellation"))
-        rule = "strict" if journal.is_strict else rule  # Its parent may own it.
         self._stops, journal.is_strict = rule in ("stop", "strict"), rule == "strict"
         if self._read_input():
-            if journal.is_new and self._stops:  # Only now, or a replay would skip the validation.
+            if journal.is_new:  # Only now, or a replay would skip the validation.
                 journal.set_options(cancellation=rule)
             journal.record_resume(self._stops)
             self._spawn(self._main())
@@ -192,6 +200,14 @@ class Function:
         self._arrivals.offer(step)
 
     @property
+    def has_rules_8(self) -> bool:
+        return self._journal.has_rules_8
+
+    @property
+    def is_cancelled(self) -> bool:
+        return self._is_cancelled
+
+    @property
     def is_stuck(self) -> bool:
         return self.end is not None and self.end.get("phase") == "stuck"
 
@@ -202,7 +218,7 @@ class Function:
     # Deliveries.
 
     def _spawn(self, work: Coroutine[Any, Any, None]) -> None:
-        validation.replaying().run(self._loop.create_task, work)
+        validation.replaying(self._journal).run(self._loop.create_task, work)
         self._run()
 
     def _deliver(self, delivery: Record, taken: Record | None) -> None:
@@ -236,6 +252,8 @@ class Function:
             step._steps_at_delivery = self._steps
             self._journal.entries.pop(step._entry.number, None)
             self._in_flight.discard(step)
+            if step._callbacks:
+                step._note_waited_for()
         self._arrivals.wake(step)
 
     def _run(self) -> None:
@@ -249,6 +267,8 @@ class Function:
             loop.run_until_idle()
         while loop.failed:
             task = loop.failed.pop(0)
+            if self._cancellations:
+                self._cancelled_tasks.append(task)
             if not task.is_awaited:
                 self._check_branch(task)
             elif task._log_traceback:  # `gather` and `wait` may read its exception later.
@@ -311,7 +331,7 @@ class Function:
                 return
             errors = leaves(error)
             if bugs := [each for each in errors if not self._endings.fails_run(
-                    each, self._steps, self._stops, self._journal.is_strict)]:
+                    each, self._steps, self._stops, self._journal)]:
                 self.crash(bugs[0], error)
                 return
             self.blame(error, is_retry=True)
@@ -338,14 +358,18 @@ class Function:
                     break
                 await asyncio.sleep(0)  # A task that was just created runs until it waits.
             self._is_ending = True
+            is_interrupted = self._has_received_cancellation()
             while len(self._loop.tasks) > 1:
                 others = [task for task in self._loop.tasks if task is not asyncio.current_task()]
                 for task in others:
+                    task.wrapped = None  # The wait below is not one of the function's.
                     task.cancel()
                 await asyncio.wait(others)
             for task in self._unread + self._loop.failed:
                 self._check_branch(task)
             self._pass_resume_points()
+            if self.has_rules_8:  # What its other tasks have got since does not count.
+                self._has_raised_cancelled = is_interrupted
             # Only under the rule "stop" may a function answer its cancellation with a result.
             is_cut = self._journal.is_strict if self._has_raised_cancelled else self._must_undo
             if is_cut and phase != "failed":
@@ -363,28 +387,66 @@ class Function:
         undos = self._undos
         with self._loop.shielded():
             if not has_failed:
-                self._is_cleaning_up = True
-                self._is_undoing = any(each.runs_after_success for each in undos)
-                is_exposed = self._is_exposed()
-                remaining = await undo.after_success(
-                    self, undos, lambda: is_exposed and self._is_cancelled_by_now())
-                if remaining is None:
+                if (remaining := await self._clean_up()) is None:
                     return end
                 undos, end = remaining, records.failure(CANCELLED)
             self._is_undoing |= bool(undos)
-            return await undo.after_failure(self, undos, end, self._journal.is_strict)
+            if not self.has_rules_8:
+                return await undo.after_earlier_failure(self, undos, end, self._journal.is_strict)
+            end = await undo.after_failure(self, undos, end)
+            if end.get("undone"):
+                self._given_up.note_undone()
+            return end
+
+    async def _clean_up(self) -> list[undo.Undo] | None:
+        """Returns what remains to be undone if a cancellation overtakes the run's end."""
+        self._is_cleaning_up = True
+        given_up = self._given_up.take_at_end()
+        self._stop_given_up(given_up)
+        self._is_undoing = any(each.runs_after_success for each in self._undos)
+        is_exposed = self._is_exposed()
+
+        def is_cancelled() -> bool:
+            return is_exposed and self._is_cancelled_by_now()
+
+        if self.has_rules_8:
+            return await undo.after_success(self, self._undos, given_up, is_cancelled)
+        return await undo.after_earlier_success(self, self._undos, is_cancelled)
+
+    def _stop_given_up(self, steps: list[LiveStep[Any]]) -> None:
+        children = []
+        for step in steps:
+            entry = step._entry
+            if step._is_effect and not entry.result:
+                self._cancel_attempts(entry)
+            elif entry.record["do"] == "child" and (not entry.result or step._reports("held")):
+                children.append(entry.number)
+        if not self._journal.has_ended:
+            for record in records.giving_up(children):
+                self._journal.write(record)
+
+    def _has_received_cancellation(self) -> bool:
+        """It has not if the error has only ended a task that nothing awaits or reads."""
+        if not self._cancellations:
+            return False
+        ignored = {id(error) for task in self._cancelled_tasks + self._loop.failed
+                   if not task.is_seen and (task._log_traceback or task.waiters)
+                   for error in leaves(getattr(task, "_exception"))}
+        return any(id(each) not in ignored for each in self._cancellations)
 
     def _is_exposed(self) -> bool:
-        """Whether a cancellation undoes the function, which has returned or restarted. See "The
-        end of a cancelled run" in docs/specification/workflows.md."""
+        """Whether a cancellation undoes the function, which has returned or restarted."""
         journal = self._journal
+        # In a replay, a child that was pending at this point may have ended.
+        is_demanded = journal.is_strict and (journal.is_undo_demanded
+                                             or "undone_from" in journal.options)
+        if self.has_rules_8:  # A restart is a wait, which lasts until it has committed.
+            return (is_demanded or not self._is_ending and self._has_received_cancellation()
+                    or self._restart is not None and not self._is_restart_shielded)
         has_undo = any(not each.runs_after_success if each.start else self._is_at_stake(each.step)
                        for each in self._undos)
-        # In a replay, a child that was pending at this point may have ended.
-        is_demanded = journal.is_strict and (journal.is_undo_requested
-                                             or "undone_from" in journal.options)
-        return self._stops and (self._has_raised_cancelled or self._has_lost_work or is_demanded
-                                or has_undo and not self._is_in_shield)
+        return self._stops and (self._has_raised_cancelled or self._has_refused or is_demanded
+                                or self._has_cut_child or has_undo and not self._is_in_shield)
 
     def _is_at_stake(self, child: LiveStep[Any]) -> bool:
         """Whether an owned child is pending or held, or the cancellation may have failed it."""
@@ -437,28 +499,26 @@ class Function:
             step._undos += 1
 
     def _report_unwanted_results(self) -> None:
-        """The engine reports a cancelled step that has failed, but not one that has completed."""
+        """As dead letters."""
         if self.is_stuck:
             return
-        for step in self._given_up:
-            number = step._entry.number
-            if (step._is_unwanted and not step._undos and step._state == "completed"
-                    and number not in self._journal.reported):
-                problem = f"{step} was cancelled but has completed, and has no undo step"
+        for step, problem in self._given_up.take_problems():
+            if (number := step._entry.number) not in self._journal.reported:
                 log.warning("in %s %r, %s", self.workflow.name, self.key, problem)
                 self._journal.set_options(reported=number)
                 self._journal.write({"kind": "deliver", "step": number, "peek": True,
                                      "time_ms": self._time_ms, "error": problem})
-        self._given_up = [step for step in self._given_up if not step._entry.result]
 
     def restart(self, given: dict[str, Any]) -> NoReturn:
         if self._is_running():
             self._refuse_if_cancelled()
             if self._is_open():
                 self._restart = records.checked({"kind": "restart", "input": given})
+                self._is_restart_shielded = is_shielded.get()
                 self._loop.is_open = False  # `_run` goes on with the cleanup steps.
                 may_be_undone = self._journal.is_cancel_requested and self._is_exposed()
-                if not (may_be_undone or any(each.runs_after_success for each in self._undos)):
+                if not (may_be_undone or self._given_up.steps()
+                        or any(each.runs_after_success for each in self._undos)):
                     self._decide(self._restart)
         raise Ended
 
@@ -474,8 +534,10 @@ class Function:
             if self._journal.is_strict and end.get("phase") not in ("stuck", "failed"):
                 if any(each.has_own_work for each in self._undos):
                     end["has_undo"] = True
-                if end["kind"] == "end" and any(each.step._reports("left_work")
-                                                for each in self._undos):
+                if self.has_rules_8 and self._has_refused:
+                    end["refused"] = True
+                if end["kind"] == "end" and not self.has_rules_8 and any(
+                        each.step._reports("left_work") for each in self._undos):
                     end["left_work"] = True
         self._loop.is_open = False
 
@@ -509,13 +571,23 @@ class Function:
         is_stopping = self._stops and journal.is_cancel_requested
         faulty = [entry for entry in journal.faulty.values()
                   if entry.step is not None and not entry.is_stopped
-                  and (entry.result or {}).get("state") == "uncertain"
+                  and (entry.is_troubled or (entry.result or {}).get("state") == "uncertain")
                   and (entry.step._is_shielded or not is_stopping)]
         if faulty:
             self._repair = self.failures.describe_bugs(faulty, journal.entries.values())
-            problem = "an unknown outcome" if faulty[0].is_unknown else "a bug"
-            self._stick(f"{faulty[0]} has {problem}: {(faulty[0].result or {})['error']}")
+            first, result = faulty[0], faulty[0].result or {}
+            problem = ("not succeeded" if result.get("threw")
+                       else "an unknown outcome" if first.is_unknown else "a bug")
+            self._stick(f"{first} has {problem}: {result['error']}")
         return bool(faulty)
+
+    def end_stuck_at(self, step: LiveStep[Any]) -> NoReturn:
+        """For a step that undoes or cleans up, which `resume` then repeats."""
+        self._is_undoing = True
+        self._repair = {"steps": [step._entry.number], "caught": False}
+        problem = (step._entry.result or {}).get("error", "it was stopped")
+        self._stick(f"{step} has not succeeded: {problem}")
+        raise Ended
 
     def stick(self, problem: str, place: str = "") -> None:
         """The place is the calling line of the user's code, unless it is given."""
@@ -564,9 +636,9 @@ class Function:
             if (self._deliveries, self._steps) < point[:2]:
                 return
             if point.undoes:
-                self._must_undo, self._may_stick = True, False
+                self._must_undo, self._may_stick = not self.has_rules_8, False
             if point.stops and not self._is_cancelled and not self._is_undoing:
-                self._must_undo = True
+                self._must_undo = not self.has_rules_8
                 self._stop()
 
     def _is_undone_instead(self) -> bool:
@@ -612,12 +684,11 @@ class Function:
 
     def cancel_step(self, step: LiveStep[Any]) -> None:
         if self._is_running() and step._entry.number and not step._is_given_up:
-            step._is_given_up = True
-            self._given_up.append(step)
+            self._given_up.note_cancelled(step)
             self._cancelling.append(step._entry)
 
     def give_up(self, awaited: object) -> None:
-        """The task that awaited this was cancelled. Steps outlast the function's end, though."""
+        """The task that awaited this was cancelled. At the function's end, `_undo` decides."""
         if isinstance(awaited, LiveStep) and awaited._is_from_w_step and not self._is_ending:
             self.cancel_step(awaited)
 
@@ -641,7 +712,7 @@ class Function:
 
     def note_cancelled_child(self, entry: Entry) -> None:
         """The function reads the outcome of a child that was pending at the cancellation."""
-        self._has_lost_work |= entry.position > self._journal.cancel_position
+        self._has_cut_child |= entry.position > self._journal.cancel_position
 
     def _is_refused(self) -> bool:
         self._pass_resume_points()
@@ -661,7 +732,11 @@ class Function:
         else:
             self._loop.is_open = False
             return None
-        return RunCancelled(CANCELLED)
+        return self.new_cancellation()
+
+    def new_cancellation(self) -> RunCancelled:
+        self._cancellations.append(error := RunCancelled(CANCELLED))
+        return error
 
     def _cancel_later(self, step: LiveStep[Any], future: "asyncio.Future[Any]") -> None:
         def cancel() -> None:
@@ -696,6 +771,19 @@ class Function:
             execution = _current_execution()
             with execution.detecting_misuse() if execution else nullcontext():
                 raise RuntimeError(f"the function of a step cannot {action}")
+
+    def _is_own_wait(self, awaited: object) -> TypeGuard[LiveStep[Any]]:
+        """A task that only wraps a step, as in `gather`, reports what its own waiters do."""
+        return (isinstance(awaited, LiveStep) and self.has_rules_8 and self._loop.is_open
+                and getattr(asyncio.current_task(self._loop), "wrapped", None) is not awaited)
+
+    def note_awaited(self, awaited: object) -> None:
+        if self._is_own_wait(awaited):
+            awaited._is_awaited = True
+
+    def note_received(self, awaited: object) -> None:
+        if self._is_own_wait(awaited):
+            self._given_up.note_read(awaited)
 
     def watch(self, step: LiveStep[Any], watcher: Watcher) -> None:
         self._arrivals.watch(step, watcher)
@@ -738,7 +826,11 @@ class Function:
 
     @types.coroutine
     def race(self, steps: Sequence[LiveStep[Any]]) -> Generator[Any, None, LiveStep[Any]]:
+        for step in steps:
+            self.note_awaited(step)
         winner = yield from self.wait(steps, is_race=True)
+        if winner._is_certain:
+            self.note_received(winner)
         if winner._ends_with_cancellation():
             yield from self.raise_cancelled(winner)
         return winner
@@ -748,7 +840,7 @@ class Function:
         step = self.sleep("deadline" if sleeper is None else "", timedelta(milliseconds=delay_ms))
 
         def wake(_: object) -> None:
-            if sleeper is not None and step._is_cancelled:
+            if sleeper is not None and (step._is_cancelled or step._is_troubled):
                 self._cancel_later(step, sleeper)
             else:
                 ring()
@@ -778,7 +870,7 @@ class Function:
             step = self.step_type(self, Entry({**record, "step": 0}, 0), result)
             step._is_cancelled = step._is_delivered = True
             step._order = next(self._orders)
-            self._has_lost_work |= is_running
+            self._has_refused |= is_running
             return step
         journal = self._journal
         number = record["step"] = self._steps + 1
@@ -843,7 +935,12 @@ class Function:
         step = self.start_effect(record, result, lambda: self._plan(record, effect, result))
         step._is_from_w_step, step._rejects = True, effect.rejects
         step._is_at_most_once = effect.is_at_most_once
+        self._note_work(step)
         return step
+
+    def _note_work(self, step: LiveStep[Any]) -> None:
+        if self.has_rules_8 and step._entry.number:
+            self._given_up.note_start(step)
 
     def plan_undo(self, record: Record, effect: Effect) -> Plan:
         return self._plan(record, effect, results.IGNORED)
@@ -852,6 +949,8 @@ class Function:
         if mismatch := effect.mismatch():
             self.end_stuck(f"the arguments of step {self._steps + 1} ({label(record)}) do not "
                            f"fit: {mismatch}")
+        if not self.has_rules_8:
+            result = result._replace(encode=unstored.unchecked()(result.encode))
         return Plan(effect.saved(), result, variables_for_attempts(), self._now_ms())
 
     def start_effect(self, record: Record, result: Codec, make_plan: Callable[[], Plan],
@@ -880,6 +979,8 @@ class Function:
         if command.kind == "send" and self._is_running():
             self._refuse_if_cancelled()
         step = self.start_command(command, record)
+        if command.kind != "send" and not command.is_read:
+            self._note_work(step)
         if command.kind == "child" and self._journal.is_strict and step._entry.number:
             self._undos.append(undo.Undo(step, None, False))
         return step

@@ -30,7 +30,7 @@ class Entry:
     __slots__ = ("number", "record", "began_ms", "result", "position", "delivery", "step", "plan",
                  "execution", "is_ready", "attempts", "timeouts", "is_lost", "ran_before", "error",
                  "new_keys", "is_stopped", "rejection", "queued_at_ms", "queued_for_ms",
-                 "must_not_begin", "key_basis", "is_new", "is_unknown")
+                 "must_not_begin", "key_basis", "is_new", "is_unknown", "is_troubled")
 
     def __init__(self, record: Record, time_ms: int) -> None:
         self.number: int = record["step"]
@@ -59,6 +59,7 @@ class Entry:
         self.is_lost = False  # Its last attempt, by an earlier owner.
         self.error = ""
         self.is_unknown = False  # It is among `Journal.faulty`, but has no bug.
+        self.is_troubled = False  # Under rules 8, it is among `Journal.faulty` for any reason.
         self.rejection: Record | None = None  # The class and fields of its final exception.
 
     def end_wait(self, time_ms: int) -> None:
@@ -111,10 +112,13 @@ def _cause_of(failure: Record) -> str:
 class Journal:
     def __init__(self, history: list[Record]) -> None:
         self.start = history[0]
-        self.is_strict = bool(self.start.get("strict"))
+        # Any other journal has one of the earlier rules: "interrupt", "stop" or plain "strict".
+        self.has_rules_8 = self.start.get("rules") == 8
+        self.is_strict = self.has_rules_8 or bool(self.start.get("strict"))
         self.has_ended = bool(self.start.get("has_ended"))  # Before this owner took the run.
         self.cancel_position = 0  # Among the arrivals; 0 without a cancellation.
-        self.is_undo_requested = False
+        self.is_undo_requested = False  # It is undone where it would be stuck.
+        self.is_undo_demanded = False  # It is also undone if its function returns.
         self.faulty: dict[int, Entry] = {}  # Steps that need an operator, until their `repeat`.
         # The undo steps that children have made needless: the steps so far, and the child's.
         self.skipped: set[tuple[int, int]] = set()
@@ -161,6 +165,8 @@ class Journal:
                 if record["kind"] == "cancel":
                     self.cancel_position = self.cancel_position or record["position"]
                 self.is_undo_requested |= bool(record.get("undoes"))
+                self.is_undo_demanded |= bool(
+                    record.get("demanded" if self.has_rules_8 else "undoes"))
                 if record["kind"] == "resume":
                     self.last_resume = record
             case "options":
@@ -195,6 +201,8 @@ class Journal:
             entry.result, entry.position = record, self._arrive()
             if self.is_strict and (entry.record["do"], record["state"]) == ("call", "uncertain"):
                 self._note_options({"unknown": entry.number})
+            elif self.has_rules_8 and record.get("threw") and entry.record["do"] != "send":
+                self._note_options({"faulty": entry.number})
         elif kind == "attempt":
             entry.count_attempt(record["time_ms"])
             entry.is_lost = True
@@ -226,7 +234,7 @@ class Journal:
         elif "faulty" in options or "unknown" in options:
             if entry := self.entries.get(options.get("faulty") or options["unknown"]):
                 self.faulty[entry.number] = entry
-                entry.is_unknown = "unknown" in options
+                entry.is_unknown, entry.is_troubled = "unknown" in options, self.has_rules_8
         elif "skipped" in options:
             self.skipped.add((options["skipped"], options["child"]))
         elif "python_3_12" in options:

@@ -6,7 +6,7 @@ import contextvars
 import inspect
 import weakref
 from collections import deque
-from collections.abc import Awaitable, Callable, Coroutine, Iterator
+from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterator
 from typing import TYPE_CHECKING, Any, NoReturn, Protocol
 
 from ..._errors import locate
@@ -29,6 +29,8 @@ class Owner(Protocol):
     def crash(self, error: BaseException) -> None: ...
     def note_task(self, work: Any) -> None: ...
     def give_up(self, awaited: object) -> None: ...
+    def note_awaited(self, awaited: object) -> None: ...
+    def note_received(self, awaited: object) -> None: ...
 
     def start_timer(self, delay_ms: int, ring: Callable[[], None],
                     sleeper: "asyncio.Future[Any] | None") -> Callable[[], None]:
@@ -52,6 +54,9 @@ class Task(asyncio.Task[Any]):
         self.shields = 0
         self.wrapped: object = None  # What it awaits, if it was not given a coroutine.
         self.is_awaited = False
+        self.waiters: list[Any] = []  # The callbacks of whatever awaits it.
+        self.is_seen = False  # Its outcome has reached other code of the function.
+        self._owner = loop._owner
         self.is_cancel_deferred = False
         # asyncio's weak set of all tasks keeps the hash that it sees now. All runs use the same
         # numbers, which would collide there.
@@ -68,8 +73,32 @@ class Task(asyncio.Task[Any]):
         return self._number
 
     def add_done_callback(self, callback: Any, /, **options: Any) -> None:
-        self.is_awaited = True
+        self._note_awaited()
+        self.waiters.append(callback)
         super().add_done_callback(callback, **options)
+
+    def remove_done_callback(self, callback: Any, /) -> int:
+        if not self.done():  # Otherwise it has been called, or is about to be.
+            self.waiters = [each for each in self.waiters if each != callback]
+        return super().remove_done_callback(callback)
+
+    def _note_awaited(self) -> None:
+        self.is_awaited = True
+        self._owner.note_awaited(self.wrapped)
+        self.note_seen()
+
+    def note_seen(self) -> None:
+        if self.done() and not self.cancelled():
+            self.is_seen = True
+            self._owner.note_received(self.wrapped)
+
+    def __await__(self) -> Generator[Any, None, Any]:
+        self.note_seen()
+        return super().__await__()
+
+    def result(self) -> Any:
+        self.note_seen()
+        return super().result()
 
     def cancel(self, msg: Any = None) -> bool:
         """A task group or timeout around a shielded scope waits for that scope's end."""
@@ -103,6 +132,15 @@ def _wrapped_by(work: Any) -> object:
     if frame is None:
         return work
     return frame.f_locals.get("awaitable") if frame.f_globals is vars(asyncio.tasks) else None
+
+
+def _passes_on(callback: Any, task: Task) -> bool:
+    """Whether a waiter gets the outcome at once. `gather` passes on only its first exception, and
+    calls `result` if it succeeds."""
+    if getattr(callback, "__globals__", None) is not vars(asyncio.tasks):
+        return True
+    cell = dict(zip(callback.__code__.co_freevars, callback.__closure__ or ())).get("outer")
+    return cell is None or task._exception is not None and not cell.cell_contents.done()
 
 
 if TYPE_CHECKING:
@@ -204,12 +242,14 @@ class RunLoop(_EventLoop):  # type: ignore[misc]
         self.tasks[task] = None
         self.most_tasks = max(self.most_tasks, len(self.tasks))
         task.wrapped = wrapped
-        task.add_done_callback(self._forget)
-        task.is_awaited = False
+        asyncio.Task.add_done_callback(task, self._forget)
         return task
 
     def _forget(self, task: Any) -> None:
         self.tasks.pop(task, None)
+        if any(_passes_on(each, task) for each in task.waiters):
+            task.note_seen()
+            task.waiters.clear()
         if task._exception is not None:
             self.failed.append(task)
         elif task.cancelled():

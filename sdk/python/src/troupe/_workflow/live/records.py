@@ -107,6 +107,12 @@ def undoing(error: str, children: list[int]) -> list[Record]:
             for first in range(0, len(children) or 1, NAMED_STEPS_MAX)]
 
 
+def giving_up(children: list[int]) -> list[Record]:
+    """They stop these children, although the run does not fail."""
+    return [{"kind": "give_up", "steps": children[first:first + NAMED_STEPS_MAX]}
+            for first in range(0, len(children), NAMED_STEPS_MAX)]
+
+
 def checked(record: Record) -> Record:
     """Raises Mismatch if the server would reject a whole request for it."""
     check_size(record, to_json(record))

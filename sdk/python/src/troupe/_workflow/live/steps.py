@@ -7,7 +7,8 @@ from typing import Any, NoReturn, Protocol, TypeVar
 
 from pydantic_core import from_json
 
-from ..._errors import DETAILS, RunCancelled, StepFailed, StepTimeout, StepUncertain
+from ..._errors import (DETAILS, EarlierStepTimeout, RunCancelled, StepFailed, StepTimeout,
+                        StepUncertain)
 from ..._values.codecs import Codec
 from .. import rejects
 from ..steps import FunctionStep, UndoRequest
@@ -23,6 +24,13 @@ Watcher = Callable[[Any], object]
 class Owner(Protocol):
     """What a step needs from the function that has started it."""
 
+    @property
+    def has_rules_8(self) -> bool: ...
+    @property
+    def is_cancelled(self) -> bool: ...
+    def note_awaited(self, awaited: object) -> None: ...
+    def note_received(self, awaited: object) -> None: ...
+    def new_cancellation(self) -> RunCancelled: ...
     def wait(self, steps: "Sequence[LiveStep[Any]]", is_race: bool = False) -> Any: ...
     def watch(self, step: "LiveStep[Any]", watcher: Watcher) -> None: ...
     def unwatch(self, step: "LiveStep[Any]", watcher: Watcher) -> None: ...
@@ -54,8 +62,11 @@ class LiveStep(FunctionStep[T]):
         self._has_raised = False
         self._rejects: rejects.Classes = ()
         self._undos = 0  # Its undo and cleanup steps.
-        self._is_given_up = False  # The function has cancelled it.
+        self._is_given_up = False  # The function has cancelled it, or has ended without it.
         self._was_read = False  # A wait has returned its value.
+        self._is_awaited = False  # This and the next are set only under rules 8.
+        self._is_received = False  # The function has learnt for certain whether it took effect.
+        self._callbacks = 0  # Of `asyncio.wait`.
         self._leaves_rejection_unread = False  # A race reads only its other outcomes.
         self._watchers: list[Watcher] = []
 
@@ -66,6 +77,7 @@ class LiveStep(FunctionStep[T]):
         return self._entry.number
 
     def __await__(self) -> Generator[Any, None, T]:
+        self._function.note_awaited(self)
         try:
             yield from self._function.wait([self])
         except asyncio.CancelledError:
@@ -76,10 +88,14 @@ class LiveStep(FunctionStep[T]):
         return self.result()
 
     async def within(self, timeout: timedelta) -> T:
+        self._function.note_awaited(self)
         deadline = self._function.sleep("deadline", timeout)
         try:
             if await self._function.wait([self, deadline]) is deadline:
-                raise StepTimeout(f"{self} took longer than {timeout}")
+                if deadline._entry.is_troubled:  # It has not passed, and the run is cancelled.
+                    await deadline
+                kind = StepTimeout if self._function.has_rules_8 else EarlierStepTimeout
+                raise kind(f"{self} took longer than {timeout}")
         except asyncio.CancelledError:
             self._function.give_up(self)
             raise
@@ -101,7 +117,19 @@ class LiveStep(FunctionStep[T]):
 
     @property
     def _is_unwanted(self) -> bool:
-        return self._is_given_up and not self._was_read
+        return self._is_given_up and not (self._was_read or self._is_received)
+
+    @property
+    def _is_certain(self) -> bool:
+        """Whether the function can know if it has taken effect."""
+        return self._is_delivered and (
+            self._state == "completed" or self._is_rejected and not self._needs_undo)
+
+    @property
+    def _is_troubled(self) -> bool:
+        """Under rules 8, whether its outcome must not pass for a value or a rejection."""
+        return self._entry.is_troubled or (
+            self._entry.record["do"] == "child" and self._state == "abandoned")
 
     @property
     def _is_rejected(self) -> bool:
@@ -128,7 +156,9 @@ class LiveStep(FunctionStep[T]):
         return self._state == "uncertain" and self._is_effect
 
     def _ends_with_cancellation(self) -> bool:
-        return self._is_cancelled and self._is_delivered and (
+        if not self._is_delivered:
+            return False
+        return self._is_troubled and self._function.is_cancelled or self._is_cancelled and (
             only_waits(self._entry.record) or self._state in ("uncertain", "abandoned"))
 
     def _needs_only_peek(self) -> bool:
@@ -136,6 +166,7 @@ class LiveStep(FunctionStep[T]):
         if self._leaves_rejection_unread:
             return self._is_rejected
         return (self._races == len(self._watchers) and not self._is_cancelled
+                and not (self._is_troubled and self._function.is_cancelled)
                 and self._state in ("failed", "uncertain"))
 
     def _read(self) -> Any:
@@ -154,19 +185,30 @@ class LiveStep(FunctionStep[T]):
         return False
 
     def add_done_callback(self, callback: Watcher) -> None:
+        self._function.note_awaited(self)
         if self.done():
+            self._note_waited_for()
             asyncio.get_running_loop().call_soon(callback, self)
         else:
+            self._callbacks += 1
             self._function.watch(self, callback)
 
+    def _note_waited_for(self) -> None:
+        """`asyncio.wait` returns it as done, whether or not the function then reads it."""
+        self._function.note_received(self)
+        if self._ends_with_cancellation():
+            self._function.new_cancellation()
+
     def remove_done_callback(self, callback: Watcher) -> None:
+        self._callbacks -= callback in self._watchers
         self._function.unwatch(self, callback)
 
     def exception(self) -> Exception | None:
         if not self.done():
             raise asyncio.InvalidStateError(f"{self} has no result yet; await it")
         if self._ends_with_cancellation():
-            return RunCancelled(CANCELLED)
+            return self._function.new_cancellation()
+        self._function.note_received(self)
         if self._is_cancelled and self._entry.record["do"] == "child":
             self._function.note_cancelled_child(self._entry)
         if (error := self._error()) is not None:
@@ -175,8 +217,8 @@ class LiveStep(FunctionStep[T]):
 
     def _error(self) -> Exception | None:
         result = self._entry.result or {}
-        if self._state == "uncertain":
-            summary, _, details = result["error"].partition(DETAILS)
+        if self._state == "uncertain" or self._is_troubled:
+            summary, _, details = result.get("error", "it was stopped").partition(DETAILS)
             uncertain = StepUncertain(f"{self} has an unknown outcome: {summary}")
             uncertain._details = details
             return uncertain

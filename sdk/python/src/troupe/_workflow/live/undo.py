@@ -3,7 +3,7 @@
 from collections.abc import Callable, Sequence
 from datetime import timedelta
 from functools import partial
-from typing import Any, NamedTuple, Protocol
+from typing import Any, NamedTuple, NoReturn, Protocol
 
 from ..._definitions.workflows import WorkflowType
 from ..._values.codecs import VOID, Codec
@@ -15,7 +15,8 @@ from .executions import Plan, key_of
 from .journal import Record
 from .steps import CANCELLED, LiveStep
 
-CHILDREN_WAIT = "children"  # The engine ends this sleep once nothing runs in the held children.
+# The engine ends these sleeps once nothing runs in the run's tree, or only in its held children.
+STOPPING_WAIT, CHILDREN_WAIT = "stopping", "children"
 
 
 class Owner(Protocol):
@@ -23,6 +24,10 @@ class Owner(Protocol):
 
     workflow: WorkflowType[..., Any]
 
+    @property
+    def has_rules_8(self) -> bool: ...
+    def end_stuck(self, problem: str) -> NoReturn: ...
+    def end_stuck_at(self, step: LiveStep[Any]) -> NoReturn: ...
     def wait(self, steps: Sequence[LiveStep[Any]], is_race: bool = False) -> Any: ...
     def start(self, record: Record, result: Codec) -> LiveStep[Any]: ...
     def sleep(self, name: str, until: timedelta) -> LiveStep[None]: ...
@@ -53,6 +58,15 @@ class Undo(NamedTuple):
         return (self.start is not None and not self.runs_after_success
                 and (self.step._needs_undo if entry.result else entry.number > 0))
 
+    @property
+    def is_due(self) -> bool:
+        """For a step that has ended, whether there is anything to undo."""
+        return self.step._needs_undo if self.start else self.step._reports("held")
+
+    def begin(self, function: Owner) -> LiveStep[Any]:
+        return (self.start() if self.start
+                else function.start(records.undo_of_child(self.step._entry.record), VOID))
+
 
 def prepare(function: Owner, step: LiveStep[Any], request: UndoRequest) -> Undo:
     """Takes the arguments and the context as they are now."""
@@ -60,6 +74,8 @@ def prepare(function: Owner, step: LiveStep[Any], request: UndoRequest) -> Undo:
     undone, index = step._entry.record, step._undos
     if undone["do"] not in ("effect", "call", "child"):
         raise TypeError("only the steps of w.step, w.call and w.child can have an undo step")
+    if function.has_rules_8 and (undone["do"], kind) == ("child", "undo"):
+        function.end_stuck("a child undoes itself; move this undo step into the child")
     if isinstance(action, type) and hasattr(action, "__troupe_type__"):
         command = Command.of("call", function.workflow._app, action, *args, **kwargs)
         if command.is_read:
@@ -82,8 +98,68 @@ def prepare(function: Owner, step: LiveStep[Any], request: UndoRequest) -> Undo:
     return Undo(step, start, kind == "cleanup")
 
 
-async def after_failure(function: Owner, undos: list[Undo], end: Record,
-                        is_strict: bool) -> Record:
+async def _complete(function: Owner, step: LiveStep[Any]) -> LiveStep[Any]:
+    """No later step may follow one that has not succeeded: a refund needs its recall."""
+    await function.wait([step])
+    if step._state != "completed":
+        function.end_stuck_at(step)
+    return step
+
+
+def _blocks_undoing(step: LiveStep[Any]) -> bool:
+    """Whether the engine must first look at this child's tree."""
+    return step._reports("held") or step._reports("left_work")
+
+
+async def after_failure(function: Owner, undos: list[Undo], end: Record) -> Record:
+    """Stops all that the run has started, and then undoes it in reverse order."""
+    if not undos:
+        return end
+    steps = [each.step for each in undos]
+    function.begin_undoing(steps, end.get("error", CANCELLED))
+    if not all(step._entry.result for step in steps):
+        function.stop_waiting_for_permits()
+    for step in steps:
+        await function.wait([step])
+    due = [each for each in undos if each.is_due]
+    if due or any(map(_blocks_undoing, steps)):
+        function.stop_waiting_for_permits()
+        await _complete(function, function.sleep(STOPPING_WAIT, timedelta(0)))
+    has_undone = any(step._reports("undone") for step in steps)
+    for each in reversed(due):
+        undo = await _complete(function, each.begin(function))
+        has_undone |= not each.is_cleanup if each.start else undo._reports("undone")
+    return end | {"undone": True} if has_undone else end
+
+
+async def after_success(function: Owner, undos: list[Undo], given_up: list[LiveStep[Any]],
+                        is_cancelled: Callable[[], bool]) -> list[Undo] | None:
+    """Runs the cleanup steps, and undoes the stopped steps in `given_up`. If the run is cancelled
+    before its end, returns the undo and cleanup steps that remain."""
+    for step in given_up:
+        await function.wait([step])
+    if any(map(_blocks_undoing, given_up)):
+        if is_cancelled():
+            return undos
+        await _complete(function, function.sleep(STOPPING_WAIT, timedelta(0)))
+    remaining = dict(enumerate(undos))
+    for index, each in reversed([pair for pair in remaining.items() if pair[1].runs_after_success]):
+        # A race does not read a failure, so the engine reports that as a dead letter.
+        await function.wait([each.step], is_race=True)
+        if not each.is_due:
+            continue
+        if is_cancelled():
+            return list(remaining.values())
+        del remaining[index]
+        await _complete(function, each.begin(function))
+    return list(remaining.values()) if is_cancelled() else None
+
+
+# The same for a stored run of an earlier rule.
+
+
+async def after_earlier_failure(function: Owner, undos: list[Undo], end: Record,
+                                is_strict: bool) -> Record:
     """Returns the run's end, whose error says what was not undone."""
     if undos:
         function.begin_undoing([each.step for each in undos], end.get("error", CANCELLED))
@@ -134,9 +210,8 @@ async def after_failure(function: Owner, undos: list[Undo], end: Record,
     return end | {"undone": True} if has_undone else end
 
 
-async def after_success(function: Owner, undos: list[Undo],
-                        is_cancelled: Callable[[], bool]) -> list[Undo] | None:
-    """If the run is cancelled before its end, returns the undo and cleanup steps that remain."""
+async def after_earlier_success(function: Owner, undos: list[Undo],
+                                is_cancelled: Callable[[], bool]) -> list[Undo] | None:
     remaining = dict(enumerate(undos))
     for index, each in reversed([pair for pair in remaining.items() if pair[1].runs_after_success]):
         # A race does not read a failure, so the engine reports that as a dead letter.

@@ -11,21 +11,23 @@ from typing import Any
 from ..._definitions.actors import Handler
 from ..._definitions.workflows import WorkflowType
 from ..._errors import Reject, bounded
+from ..._values import unstored
 from ..._values.codecs import Mismatch, is_replaying, may_be_earlier
 from ..._variables import fresh_context
 from .journal import Journal, Record
 
 
-def replaying() -> contextvars.Context:
+def replaying(journal: Journal) -> contextvars.Context:
     variables = fresh_context()
     variables.run(is_replaying.set, True)
+    variables.run(unstored.is_checked.set, journal.has_rules_8)
     return variables
 
 
-def _differs(valid: Any, given: Any, reread: Callable[[Any], Any]) -> bool:
+def _differs(journal: Journal, valid: Any, given: Any, reread: Callable[[Any], Any]) -> bool:
     if valid == given:
         return False
-    variables = replaying()
+    variables = replaying(journal)
     variables.run(may_be_earlier.set, False)
     try:
         return bool(valid != variables.run(reread, given))
@@ -36,7 +38,7 @@ def _differs(valid: Any, given: Any, reread: Callable[[Any], Any]) -> bool:
 def validate_input(workflow: WorkflowType[..., Any], journal: Journal) -> None:
     handler, given = workflow._start, journal.start["input"]
     valid = handler.params.encode(handler.validate(given))
-    if _differs(valid, given, handler.params.upgrade):
+    if _differs(journal, valid, given, handler.params.upgrade):
         journal.set_options(input=valid)
 
 
@@ -57,11 +59,12 @@ def check_signal(workflow: WorkflowType[..., Any], journal: Journal, signal: Rec
         return ""  # Reading it makes the run stuck.
     kind = next(each for each, name in workflow._signals.items() if name == signal["name"])
     known = workflow._app._known
-    codec, plain = known.validating.struct(kind), known.signals.struct(kind)
+    plain = known.signals.struct(kind)
     try:
-        valid = codec.encode(codec.decode(signal["value"]))
+        known.validating.struct(kind).decode(signal["value"])
+        valid = plain.encode(plain.decode(signal["value"]))
     except Exception as error:
         return bounded(f"the signal {signal['name']} is invalid: {error}")
-    if _differs(valid, signal["value"], lambda value: plain.encode(plain.decode(value))):
+    if _differs(journal, valid, signal["value"], lambda value: plain.encode(plain.decode(value))):
         journal.set_options(signal=signal["number"], value=valid)
     return ""

@@ -24,7 +24,7 @@ from typing import Any, NoReturn, TypeVar
 from pydantic_core import from_json
 
 from ..._definitions.workflows import WorkflowType
-from ..._errors import (Cancelled, Reject, StepFailed, StepTimeout, StepUncertain, bounded,
+from ..._errors import (Cancelled, EarlierStepTimeout, Reject, StepFailed, StepUncertain, bounded,
                         describe, locate, log, needs_live_runs)
 from ..._values.codecs import LOST, VOID, Codec, Mismatch, is_replaying, milliseconds, same, time_ms
 from .. import arguments
@@ -91,7 +91,7 @@ class Step(_steps.FunctionStep[T]):
         deadline = self._pass.sleep("deadline", timeout)
         try:
             if await self._pass.wait([self, deadline]) is deadline:
-                raise StepTimeout(f"{self} took longer than {timeout}")
+                raise EarlierStepTimeout(f"{self} took longer than {timeout}")
         finally:
             self._pass.abandon(deadline._entry)
         return await self

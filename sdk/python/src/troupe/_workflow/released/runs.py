@@ -43,12 +43,13 @@ class RunActor(RunFields):
             raise Reject(f"{self._name(c)} was started with another input; use another key")
 
     def signal(self, c: Context, kind: type, /, **_: Any) -> None:
-        codec = self._workflow._app._known.validating.struct(kind)
+        known = self._workflow._app._known
+        codec = known.signals.struct(kind)
         try:
-            decoded = codec.decode(c._item["params"])
+            known.validating.struct(kind).decode(c._item["params"])
         except ValueError as error:
             raise CodedReject("invalid_argument", str(error)) from None
-        name, value = self._workflow._signals[kind], codec.encode(decoded)
+        name, value = self._workflow._signals[kind], codec.encode(codec.decode(c._item["params"]))
         journal = self._unfinished(c)
         signals = journal["signals"]
         signals.append({"name": name, "value": value, "arrived": arrive(journal, _now(c))})

@@ -10,7 +10,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
-from typing import Any, TypeVar
+from typing import Any, TypeVar, cast
 
 from pydantic_core import from_json, to_json
 
@@ -75,8 +75,10 @@ class Trial(Simulation):
     """One run of an exploration. Set up state and declare what may happen, call `run`, and then
     check the outcome."""
 
-    def __init__(self, app: App, world: World, seed: int, check_replays: bool) -> None:
+    def __init__(self, app: App, world: World, seed: int, check_replays: bool,
+                 allow_dead_letters: bool) -> None:
         self._open(app, world, check_replays, BUSY_MAX)
+        self._allows_dead_letters = allow_dead_letters
         self._random = random.Random(seed)
         self._sources: list[dict[str, Any]] = []
         self._failing: list[str] = []
@@ -183,6 +185,16 @@ class Trial(Simulation):
         self._has_begun = True
         self._world.run_until(lambda: self._calls is not None)
         self._world.timeline.is_closed = True
+        if self._note_throwing_handler():
+            raise cast(Failure, self._finding)
+
+    def _note_throwing_handler(self) -> bool:
+        """Its work is retried for ever, and so never becomes a dead letter."""
+        if self._allows_dead_letters or not self._stage.throwing:
+            return False
+        actor, (handler, problem) = next(iter(self._stage.throwing.items()))
+        self._finding = self._finding or finding(f"keeps retrying {handler}", f"{actor}: {problem}")
+        return True
 
     def check(self, name: str, holds: object, detail: object = "") -> None:
         """The trial fails unless `holds` is true. Keep `name` constant, and put keys and values
@@ -306,7 +318,7 @@ def explore(name: str, app: App, test: Callable[[Trial], object], *, seeds: int 
         while order := (reply := child.ask(command)).get("trial"):
             world = World(child, {"seed": order["seed"], "nodes": nodes})
             world.timeline.sends_attempts, world.timeline.sends_details = True, order["is_reported"]
-            trial = Trial(app, world, order["seed"], check_replays)
+            trial = Trial(app, world, order["seed"], check_replays, allow_dead_letters)
             try:
                 error = _try(trial, test)
                 command = {"do": "verdict", "log": world.timeline.take_unsent(),

@@ -11,6 +11,7 @@ from ..._app import App
 from ..._definitions.workflows import WorkflowType
 from ..._errors import describe
 from ..._network.saved_text import decode
+from ..._values.unstored import unchecked
 from ..._workflow.live.function import Function
 from ..._workflow.live.journal import Journal
 from .loops import outside_any_loop, without_logging
@@ -103,5 +104,6 @@ def _replay_released(workflow: WorkflowType[..., Any], run: dict[str, Any],
     from ..._workflow.released.replay import Outcome, Pass
 
     journal = read(run["state"]["journal"])
-    done = Pass(workflow, run["key"], version, journal, journal["began"]).run()
+    with unchecked():
+        done = Pass(workflow, run["key"], version, journal, journal["began"]).run()
     return done.value if done.outcome is Outcome.STUCK else "", done.has_diverged

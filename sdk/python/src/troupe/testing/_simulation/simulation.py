@@ -260,4 +260,6 @@ class Simulation:
 
     def _describe_faults(self) -> list[str]:
         return ([f"node {node} is {how}" for node, how in self._broken_nodes]
-                + ([] if self._unpaused_workers() else ["no worker is running"]))
+                + ([] if self._unpaused_workers() else ["no worker is running"])
+                + [f"{actor} retries {handler}, which raises {problem}"
+                   for actor, (handler, problem) in list(self._stage.throwing.items())[:3]])

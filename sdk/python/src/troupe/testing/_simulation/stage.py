@@ -17,6 +17,8 @@ class Stage:
     checks: dict[str, ReplayCheck] | None  # By the seed of each unfinished run.
     warnings: dict[str, None] = field(default_factory=dict)
     faults: Faults = field(default_factory=Faults)
+    # By actor, the handler whose last attempt has raised and will be retried, and its error.
+    throwing: dict[str, tuple[str, str]] = field(default_factory=dict)
     # Gets an actor's class and key, and a function that loads the state that a handler has stored.
     on_state: Callable[[type, str, Callable[[], Any]], None] = lambda *_: None
     # A plain handler that waits for rows drives the simulation, and so is below later ones on the

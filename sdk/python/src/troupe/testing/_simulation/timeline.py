@@ -9,6 +9,7 @@ from pydantic_core import to_json
 
 from ..._errors import DETAILS
 from ..._workflow.live.journal import Record, is_deadline
+from ..._workflow.live.undo import STOPPING_WAIT
 
 _VALUE_LENGTH_MAX = 160
 _LINES_MAX = 100_000
@@ -139,6 +140,8 @@ def handler_text(item: dict[str, Any], before: dict[str, Any], result: dict[str,
     if result.get("value") is not None:
         parts.append(f"returns {json_text(result['value'])}")
     elif "retry_ms" in result:
+        if "error" in result:
+            parts.append(f"fails: {shortened(result['error'])}")
         parts.append(f"retries in {duration_text(result['retry_ms'])}")
     elif "reject" in result:
         parts.append(f"rejects: {shortened(result['reject'])}")
@@ -159,6 +162,10 @@ def record_text(record: Record, now_ms: int) -> str:
             if record["do"] == "child":
                 return with_value(f"{verb} {target}", record["params"])
             return f"{verb} {with_value(record['name'], record.get('params'))} to {target}"
+        case "step", "sleep" if record["name"] == STOPPING_WAIT:
+            return "waits until its steps and children have stopped"
+        case "give_up", _:
+            return f"gives up on step {', '.join(map(str, record['steps']))}"
         case "step", "sleep":
             verb = "sets a deadline in" if is_deadline(record) else "sleeps for"
             return f"{verb} {_delay_text(record, now_ms)}"

@@ -85,6 +85,12 @@ class ObservedTurn(Turn):
             self._stage.world.fail(error)
         super()._fail(error)
 
+    def _retry_after(self, problem: str, pause_ms: int) -> None:
+        name = self.names[len(self._results)]
+        super()._retry_after(problem, pause_ms)
+        if not self._remark:
+            self._stage.throwing[self.actor] = f"{self._type.name}.{name}", problem
+
     def _end(self, result: bytes, is_last: bool = False) -> None:
         stage, before, outcome = self._stage, self._before, from_json(result)
         item, name = self._items[len(self._results)], self.names[len(self._results)]
@@ -97,6 +103,8 @@ class ObservedTurn(Turn):
             "handler", " ".join(shape))
         if remark:
             return
+        if item["kind"] not in ("query", "check"):
+            stage.throwing.pop(self.actor, None)
         if "state" in outcome and not self._context._is_destroyed:
             try:
                 stage.on_state(self._type.cls, self._turn["key"],

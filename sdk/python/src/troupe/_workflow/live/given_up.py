@@ -1,0 +1,58 @@
+"""Knows which steps the function has given up on, and reports the work that nothing undoes."""
+
+from collections.abc import Iterator
+from typing import Any
+
+from .steps import LiveStep
+
+
+class GivenUp:
+    def __init__(self) -> None:
+        # Under rules 8, the effects, commands and children whose outcome the function lacks.
+        self._unreceived: dict[LiveStep[Any], None] = {}
+        self._uncertain: set[LiveStep[Any]] = set()  # The function has got their StepUncertain.
+        self._cancelled: list[LiveStep[Any]] = []  # Until they have ended, and been reported.
+        self._doubtful: list[LiveStep[Any]] = []  # They count if their outcome is unknown.
+
+    def note_start(self, step: LiveStep[Any]) -> None:
+        self._unreceived[step] = None
+
+    def note_read(self, step: LiveStep[Any]) -> None:
+        if step._is_certain:
+            step._is_received = True
+            self._unreceived.pop(step, None)
+        elif step._is_delivered and not step._ends_with_cancellation():
+            self._uncertain.add(step)
+
+    def note_cancelled(self, step: LiveStep[Any]) -> None:
+        if not step._is_given_up:
+            step._is_given_up = True
+            self._cancelled.append(step)
+
+    def steps(self) -> list[LiveStep[Any]]:
+        """For a function that has ended. A step that it has never awaited continues."""
+        return [step for step in self._unreceived if step._is_awaited or step._is_given_up]
+
+    def take_at_end(self) -> list[LiveStep[Any]]:
+        """For a function that has returned or restarted."""
+        steps = self.steps()
+        for step in steps:
+            self.note_cancelled(step)
+        self._doubtful += steps
+        return steps
+
+    def note_undone(self) -> None:
+        """The run has undone its steps, although one without an undo step may have run."""
+        self._doubtful += [step for step in self._unreceived if step not in self._uncertain]
+
+    def take_problems(self) -> Iterator[tuple[LiveStep[Any], str]]:
+        """After the run's end. The engine reports a failure that was never delivered."""
+        cancelled, doubtful = self._cancelled, self._doubtful
+        self._cancelled, self._doubtful = [each for each in cancelled if not each._entry.result], []
+        for step in cancelled:
+            if (step._is_unwanted and step._state == "completed"
+                    and not (step._undos or step._reports("held"))):
+                yield step, f"{step} was cancelled but has completed, and has no undo step"
+        for step in doubtful:
+            if step._is_delivered and step._state == "uncertain" and not step._undos:
+                yield step, f"{step} may have taken effect, and has no undo step"

@@ -1,0 +1,429 @@
+"""The rules of docs/concepts/workflow-rules.md, for new runs in simulations."""
+
+import asyncio
+import contextlib
+import json
+import os
+import pathlib
+import runpy
+from datetime import timedelta
+
+import pydantic
+import pytest
+
+import troupe
+from test_strict import DAY, MINUTE, UNDONE, Say, Shop
+
+pytestmark = pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")
+SECOND = timedelta(seconds=1)
+
+
+@pytest.fixture
+def shop():
+    with contextlib.ExitStack() as stack:
+        yield Shop(stack, is_stored=False)
+
+
+def letters(shop):
+    return [each["error"]["message"] if "error" in each else json.dumps(each)
+            for each in json.loads(shop.operate("dead-letters", method="GET")["body"])["items"]]
+
+
+def slowly(shop, w, text, seconds=90):
+    """A step that takes effect only after this time, whatever happens to its run."""
+    async def work() -> None:
+        await asyncio.sleep(seconds)
+        shop.note(text)
+
+    return w.options(timeout=DAY).step(text, work)
+
+
+# Rule 1.
+
+
+@pytest.mark.parametrize("rule", ["stop", "interrupt"])
+def test_an_earlier_rule_is_an_error_when_it_is_defined(rule):
+    async def flow(w: troupe.Workflow) -> None: ...
+
+    with pytest.raises(troupe.DefinitionError, match="was removed"):
+        troupe.App("a", cancellation=rule)
+    with pytest.raises(troupe.DefinitionError, match="workflow flow: .* was removed"):
+        troupe.App("a", cancellation="strict").workflow(cancellation=rule)(flow)
+    assert not hasattr(troupe, "Cancelled")
+
+
+# Rule 2.
+
+
+@pytest.mark.parametrize("remedy", ["resume", "cancel"])
+def test_a_handler_s_exception_makes_the_run_stuck_whatever_it_catches_or_starts(shop, remedy):
+    async def order(w):
+        await shop.pay(w)
+        call = w.call(shop.clock, "c", shop.clock.ring, "take")
+        await w.step("label", shop.note, "label")
+        try:
+            await call
+        except Exception:
+            raise troupe.StepFailed("sold out") from None
+
+    shop.down.add("take")
+    shop.start(order=order)
+    phase, error, _ = shop.end()
+    assert (phase, error.startswith("step 2 (call ring to Clock/c) has not succeeded")) == (
+        "stuck", True)
+    shop.down.clear()
+    getattr(shop.run("order"), remedy)()
+    assert (shop.end()[0], shop.done[-1]) == (
+        ("completed", "take") if remedy == "resume" else ("failed", "refund"))
+
+
+@pytest.mark.parametrize("route", ["terminate-runs", "delete-runs"])
+def test_a_parent_never_refunds_after_an_operator_has_ended_its_child(shop, route):
+    async def order(w):
+        await shop.pay(w)
+        await w.child(shop.job, "parcel")
+
+    shop.start(order=order, parcel=shop.ship_later)
+    shop.operate(route, "key=parcel")
+    assert shop.end()[0] == "stuck"
+    shop.run("order").cancel()
+    assert (shop.end()[0], shop.done) == ("stuck", ["charge"])
+
+
+@pytest.mark.parametrize("wait", [
+    lambda shop, w: w.signal(Say).within(SECOND),
+    lambda shop, w: w.options(retries=1).step("ship", shop.note, "ship").undo(int)],
+    ids=["deadline", "uncertain"])
+def test_a_deadline_or_an_uncertain_step_is_no_failed_step(shop, wait):
+    async def order(w):
+        await shop.pay(w)
+        with contextlib.suppress(troupe.StepFailed):
+            await wait(shop, w)
+
+    shop.down.add("ship")
+    shop.start(order=order)
+    assert (shop.end()[0], shop.done) == ("stuck", ["charge"])
+
+
+# Rule 3.
+
+
+def test_a_rejected_undo_step_stops_the_undoing_and_its_parent_until_it_is_resumed(shop):
+    async def payment(w):
+        await shop.step(w, "reserve", "release")
+        await shop.pay(w)
+        raise troupe.StepFailed("fraud")
+
+    async def order(w):
+        with contextlib.suppress(troupe.StepFailed):
+            await w.child(shop.job, "payment")
+        await w.step("invoice", shop.note, "invoice")
+
+    shop.declined.add("refund")
+    shop.start(order=order, payment=payment)
+    for _ in range(2):
+        assert shop.end("payment", 9 * DAY)[:2] == (
+            "stuck", "step 4 (effect undo charge) has not succeeded: declined")
+        assert shop.done == ["reserve", "charge"]
+        shop.run("payment").resume()
+    shop.sim.advance(MINUTE)
+    shop.declined.clear()
+    shop.run("payment").resume()
+    assert shop.end("payment") == ("failed", "fraud", True)
+    assert shop.done[2:] == ["refund", "release", "invoice"]
+
+
+@pytest.mark.parametrize("is_call", [False, True])
+def test_a_rejected_cleanup_step_makes_a_returned_run_stuck(shop, is_call):
+    async def order(w):
+        action = (shop.clock, "c", shop.clock.ring) if is_call else (shop.note,)
+        await w.step("lock", shop.note, "lock").cleanup(*action, "unlock")
+
+    shop.declined.add("unlock")
+    shop.start(order=order)
+    assert shop.end()[0] == "stuck"
+    shop.declined.clear()
+    shop.run("order").resume()
+    assert (shop.end()[0], shop.done) == ("completed", ["lock", "unlock"])
+
+
+def test_an_undo_step_on_a_child_is_an_error_that_the_function_cannot_catch(shop):
+    async def order(w):
+        with contextlib.suppress(Exception):
+            await w.child(shop.job, "payment").undo(shop.note, "refund")
+
+    shop.start(order=order, payment=shop.pay)
+    phase, error, _ = shop.end()
+    assert phase == "stuck" and "a child undoes itself" in error and "test_rules.py" in error
+
+
+# Rule 4.
+
+
+async def by_within(w, step):
+    with contextlib.suppress(troupe.StepTimeout):
+        await step.within(SECOND)
+
+
+async def by_wait_for(w, step):
+    with contextlib.suppress(asyncio.TimeoutError):
+        await asyncio.wait_for(step, 1)
+
+
+async def by_a_race(w, step):
+    await w.race(step, w.sleep(SECOND))
+
+
+async def by_asyncio_wait(w, step):
+    await asyncio.wait([step, w.sleep(SECOND)], return_when=asyncio.FIRST_COMPLETED)
+
+
+async def by_a_wait_for_tasks(w, step):
+    await asyncio.wait([asyncio.ensure_future(step)], timeout=1)
+
+
+def decline() -> None:
+    raise troupe.Reject("no")
+
+
+async def by_a_failed_gather(w, step):
+    with contextlib.suppress(troupe.StepFailed):
+        await asyncio.gather(step, w.step("check", decline))
+
+
+async def by_a_gather_that_fails_later(w, step):
+    async def check():
+        await w.sleep(10 * MINUTE)
+        await w.step("check", decline)
+
+    with contextlib.suppress(troupe.StepFailed):
+        await asyncio.gather(step, check())
+
+
+@pytest.mark.parametrize("pause", [SECOND, DAY], ids=["pending", "completed"])
+@pytest.mark.parametrize("kind", ["effect", "child"])
+@pytest.mark.parametrize("give_up", [
+    by_within, by_wait_for, by_a_race, by_asyncio_wait, by_a_wait_for_tasks, by_a_failed_gather,
+    by_a_gather_that_fails_later])
+def test_a_payment_that_the_function_gives_up_on_is_refunded(shop, give_up, kind, pause):
+    def charge(w):
+        return slowly(shop, w, "charge").undo(shop.note, "refund")
+
+    async def order(w):
+        await give_up(w, charge(w) if kind == "effect" else w.child(shop.job, "payment"))
+        await w.step("invoice", shop.note, "invoice")
+        await w.sleep(pause)
+
+    shop.start(order=order, payment=charge)
+    assert shop.end(after=2 * DAY) == ("completed", "", False)
+    assert (sorted(shop.done), letters(shop)) == (["charge", "invoice", "refund"], [])
+
+
+async def in_a_task_group(w, step):
+    async with asyncio.TaskGroup() as group:
+        group.create_task(step)
+
+
+async def after_a_deadline(w, step):
+    await by_within(w, step)
+    await step
+
+
+async def from_a_task_that_has_ended(w, step):
+    await asyncio.wait([task := asyncio.ensure_future(step)], timeout=1)
+    await w.sleep(DAY)
+    await task
+
+
+async def never(w, step):
+    pass
+
+
+async def in_an_unawaited_task(w, step):
+    asyncio.ensure_future(step)
+    await w.sleep(SECOND)
+
+
+@pytest.mark.parametrize("receive", [
+    after_a_deadline, from_a_task_that_has_ended, never, in_an_unawaited_task,
+    lambda w, step: w.race(step, w.sleep(DAY)), lambda w, step: asyncio.wait([step]),
+    lambda w, step: asyncio.wait([asyncio.ensure_future(step)]),
+    lambda w, step: asyncio.wait_for(step, 3600), lambda w, step: asyncio.shield(step),
+    lambda w, step: asyncio.gather(step, w.step("check", decline), return_exceptions=True),
+    *[in_a_task_group] * hasattr(asyncio, "TaskGroup")])
+def test_a_payment_that_is_received_or_never_awaited_stays(shop, receive):
+    async def order(w):
+        await receive(w, slowly(shop, w, "charge").undo(shop.note, "refund"))
+
+    shop.start(order=order)
+    assert (shop.end(after=2 * DAY)[0], shop.done, letters(shop)) == ("completed", ["charge"], [])
+
+
+@pytest.mark.parametrize("restarts", [False, True])
+@pytest.mark.parametrize("last", [ConnectionError, troupe.Reject])
+def test_a_caught_failure_is_undone_if_an_attempt_may_have_run(shop, last, restarts):
+    def charge() -> None:
+        raise last if troupe.attempt().number > 1 else ConnectionError
+
+    async def order(w):
+        with contextlib.suppress(troupe.StepFailed, troupe.StepUncertain):
+            await w.options(retries=1).step("charge", charge).undo(shop.note, "refund")
+        if restarts:
+            w.restart(2)
+
+    shop.start(order=order, order_again=lambda w: w.sleep(SECOND))
+    assert (shop.end()[0], shop.done) == ("completed", ["refund"])
+
+
+@pytest.mark.parametrize("kind", ["effect", "uncertain", "child"])
+def test_given_up_work_that_nothing_undoes_is_one_dead_letter(shop, kind):
+    async def parcel(w):
+        await slowly(shop, w, "ship")
+
+    async def order(w):
+        await by_within(w, w.child(shop.job, "parcel") if kind == "child"
+                        else slowly(shop, w, "ship"))
+
+    shop.down.update(["ship"] * (kind == "uncertain"))
+    shop.start(order=order, parcel=parcel)
+    assert shop.end(after=DAY)[0] == "completed"
+    letter, = letters(shop)
+    assert "has no undo step" in letter
+
+
+# Rule 5.
+
+
+@pytest.mark.parametrize("is_child", [False, True])
+def test_a_cancellation_during_the_last_step_is_too_late(shop, is_child):
+    async def parcel(w):
+        await slowly(shop, w, "ship")
+
+    async def order(w):
+        await shop.pay(w)
+        await (w.child(shop.job, "parcel") if is_child else parcel(w))
+
+    shop.start(order=order, parcel=parcel)
+    shop.run("order").cancel()
+    assert (shop.end(after=DAY)[0], shop.done) == ("completed", ["charge", "ship"])
+
+
+@pytest.mark.parametrize("mail", ["step", "task", "refused"])
+def test_a_shield_to_the_end_holds_although_the_cancellation_stops_a_mail(shop, mail):
+    async def order(w):
+        async def send():
+            await w.step("mail", shop.note, "mail")
+
+        await shop.pay(w)
+        if mail != "refused":
+            asyncio.create_task(send()) if mail == "task" else w.step("mail", shop.note, "mail")
+        with w.shielded():
+            await shop.ship_later(w)
+        if mail == "refused":
+            w.step("mail", shop.note, "mail")
+
+    shop.down.add("mail")
+    shop.start(order=order)
+    shop.run("order").cancel()
+    assert (shop.end(after=3 * DAY)[0], shop.done) == ("completed", ["charge", "ship"])
+    assert letters(shop)
+
+
+def test_a_stuck_run_that_is_cancelled_in_a_shield_to_its_end_completes(shop):
+    async def order(w):
+        await shop.pay(w)
+        w.call(shop.clock, "c", shop.clock.ring, "mail")
+        with w.shielded():
+            await shop.ship_later(w)
+
+    shop.down.add("mail")
+    shop.start(order=order)
+    assert shop.end()[0] == "stuck"
+    shop.run("order").cancel()
+    assert (shop.end(after=3 * DAY)[0], shop.done) == ("completed", ["charge", "ship"])
+
+
+@pytest.mark.parametrize("swallow", [
+    lambda step: asyncio.gather(step, return_exceptions=True), lambda step: asyncio.wait([step]),
+    lambda step: asyncio.wait([asyncio.ensure_future(step)])])
+def test_a_run_that_has_received_its_cancellation_is_undone_whatever_it_returns(shop, swallow):
+    async def order(w):
+        await shop.pay(w)
+        await swallow(w.step("ship", shop.note, "ship"))
+
+    shop.down.add("ship")
+    shop.start(order=order)
+    shop.run("order").cancel()
+    assert (shop.end(), shop.done) == (UNDONE, ["charge", "refund"])
+    letter, = letters(shop)
+    assert "step 2 (effect ship) may have taken effect" in letter
+
+
+def test_the_starter_project_keeps_the_item_of_an_order_that_it_may_have_shipped(troupe_simulation):
+    starter = runpy.run_path(pathlib.Path(__file__).parents[3] / "examples/starter/python/app.py")
+    sim, stock = troupe_simulation(starter["app"], nodes=1), starter["Stock"]
+    sim.client.ref(stock, "tea").call(stock.add, count=5)
+    sim.fail_step("ship", times=5)
+    run = sim.client.workflow(starter["order"], "o")
+    run.start_and_signal(starter["Confirm"]("Oslo"), item="tea")
+    sim.advance(5 * SECOND)
+    run.cancel()
+    assert (run.result(), sim.state(stock, "tea").free) == ("shipped tea to Oslo", 4)
+
+
+def test_undoing_waits_for_a_parallel_step_without_an_undo_step(shop):
+    async def order(w):
+        await shop.step(w, "create", "delete")
+        slowly(shop, w, "import", 600)
+        await w.sleep(SECOND)
+        raise troupe.StepFailed("no")
+
+    shop.start(order=order)
+    assert shop.end(after=DAY) == ("failed", "no", True)
+    assert shop.done == ["create", "import", "delete"]
+
+
+def test_no_child_undoes_itself_before_its_sibling_has_stopped(shop):
+    async def payment(w):
+        await shop.pay(w)
+        await w.sleep(9 * DAY)
+
+    async def parcel(w):
+        with w.shielded():
+            await w.sleep(DAY)
+            await shop.step(w, "ship", "recall")
+
+    async def order(w):
+        await asyncio.gather(w.child(shop.job, "payment"), w.child(shop.job, "parcel"))
+
+    shop.start(order=order, payment=payment, parcel=parcel)
+    shop.run("order").cancel()
+    shop.sim.advance(MINUTE)
+    shop.sim.kill_worker()
+    assert shop.end(after=2 * DAY) == shop.end("payment") == UNDONE
+    assert shop.done == ["charge", "ship", "recall", "refund"]
+
+
+# Rule 7.
+
+
+class Price(pydantic.BaseModel):
+    cents: int
+
+    @pydantic.field_validator("cents")
+    @classmethod
+    def with_tax(cls, cents):
+        return cents * 12 // 10
+
+
+def test_a_run_gets_its_input_and_signals_as_they_were_sent_and_says_if_it_began(troupe_simulation):
+    app = troupe.App("a")
+
+    @app.workflow(signals=[Price])
+    async def order(w: troupe.Workflow, price: Price) -> list[int]:
+        return [price.cents, (await w.signal(Price)).cents]
+
+    run = troupe_simulation(app, nodes=1).client.workflow(order, "o")
+    assert run.start(Price(cents=1000)) is True
+    run.signal(Price(cents=100))
+    assert (run.result(), run.start(Price(cents=1000))) == ([1200, 120], False)
