@@ -13,7 +13,7 @@ const Sleeper = actor("sleeper", {
   api: { wait: { params: z.object({ ms: z.int() }), result: z.int() } },
 });
 
-const app = new App("bench", { cancellation: "interrupt" });
+const app = new App("bench");
 
 app.actor(Counter, {
   increment: (c, { by }) => (c.state.total += by),

@@ -14,7 +14,7 @@ const act = (run, step) => {
   if (step === "charge" && number === 1) throw new Error("no response");
 };
 
-const app = new App("trips", { shards: 2 });
+const app = new App("trips", { version: Number(process.env.APP_VERSION), shards: 2 });
 app.actor(Ledger, {
   add(c, { by }) {
     if (by < 0) throw new Reject("negative");
@@ -29,5 +29,5 @@ app.workflow(Trip, async (w) => {
   if (!(await w.signal("go")).ok) throw new Reject("not approved");
   await w.call(Ledger, w.key, "add", { by: 10 });
   await w.options({ limit }).step("mail", act, w.key, "mail");
-}, { cancellation: "strict" });
+}, { cancellation: "strict" }); // The released SDK needs this option.
 await app.run();

@@ -102,4 +102,4 @@ app.workflow(Subscription, async (w, { board, cents }) => {
     if (!(error instanceof RunCancelled || error instanceof StepFailed)) throw error;
     await w.shielded(async () => await w.call(Board, board, "unsubscribed"));
   }
-}, { cancellation: "strict" });
+});

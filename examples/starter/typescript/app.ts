@@ -1,11 +1,10 @@
 // A small shop. The declarations give the types of the handlers, and of every call to them.
-import { actor, App, attempt, Reject, workflow } from "troupe";
+import { actor, App, attempt, Reject, StepTimeout, workflow } from "troupe";
 import * as z from "zod";
 
 export const HOUR_MS = 3_600_000;
 
-// With "strict", a run is either done or undone: one that is cancelled or fails undoes its steps.
-export const app = new App("starter", { cancellation: "strict" });
+export const app = new App("starter");
 
 /** Each key, such as "tea", has its own stored state and handles one command at a time. */
 export const Stock = actor("Stock", {
@@ -43,8 +42,12 @@ function ship(item: string, address: string): string {
 // After a crash this runs again with its steps' recorded results, so I/O belongs in a step.
 app.workflow(Order, async (w, { item }) => {
   await w.call(Stock, item, "take").undo(Stock, item, "add", { count: 1 });
-  const confirmed = await w.signal("confirm").within(24 * HOUR_MS);
-  // This fails the run, and the undo step above then returns the item.
-  if (!confirmed) throw new Reject("not confirmed");
-  return await w.step("ship", ship, item, confirmed.address);
+  try {
+    const { address } = await w.signal("confirm").within(24 * HOUR_MS);
+    // Shipping cannot be undone, so a cancellation must not interrupt it.
+    return await w.shielded(() => w.step("ship", ship, item, address));
+  } catch (error) {
+    // A Reject fails the run, and the undo step above then returns the item.
+    throw error instanceof StepTimeout ? new Reject("not confirmed") : error;
+  }
 });

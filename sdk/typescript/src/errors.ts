@@ -54,27 +54,37 @@ export class StepFailed extends Reject {
   override name = "StepFailed";
 }
 
-/** Under the rule "interrupt": the run was cancelled during a sleep, a signal or a child. */
-export class Cancelled extends StepFailed {
-  override name = "Cancelled";
+/** What a cancellation throws in a stored run of the rule "interrupt". Also a RunCancelled. */
+export class Interrupted extends StepFailed {
+  override name = "Cancelled"; // The run may have passed it to a step.
 
   constructor() {
     super("the run was cancelled");
   }
 }
 
-/** Under the rule "strict" or "stop": the run was cancelled. A strict run fails even if caught. */
+/** The run was cancelled. It is undone and fails, even if its function catches this. */
 export class RunCancelled extends Error {
   override name = "RunCancelled";
 
   constructor() {
     super("the run was cancelled");
   }
+
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return super[Symbol.hasInstance](value) ||
+      (this === RunCancelled && value instanceof Interrupted);
+  }
+}
+
+/** The deadline of `within` came first. If nothing catches this, the run is stuck. */
+export class StepTimeout extends Error {
+  override name = "StepTimeout";
 }
 
 /**
- * The retries of a step ended, so it may or may not have run. If nothing catches this, the run is
- * stuck, or is undone and fails if that `w.step` has an undo or cleanup step.
+ * A step has reached a retry limit that you have set, so it may or may not have run. If nothing
+ * catches this, the run is stuck. Otherwise the step's undo step runs when the function ends.
  */
 export class StepUncertain extends Error {
   override name = "StepUncertain";

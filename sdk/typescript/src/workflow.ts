@@ -68,6 +68,8 @@ const internal = {
   troupe_check_child: { params: parent },
   troupe_child_ended: { params: z.object({ ...stepOfRun, failed: z.boolean(), text: z.string() }) },
   troupe_wake: {},
+  // Never called. A version that has it gets runs with the rules of feature level 8.
+  troupe_rules_8: {},
 };
 
 type Empty = Record<never, never>;

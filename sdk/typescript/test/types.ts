@@ -80,7 +80,7 @@ app.workflow(Trip, async (w, input) => {
   typeOf(input).is<{ guest: string }>();
   typeOf(await w.step("a", () => Promise.resolve({ id: 1 }))).is<{ id: number }>();
   typeOf(await w.call(Stock, "a", "reserve", { count: 1 })).is<boolean>();
-  typeOf(await w.signal("approve").within(1)).is<{ ok: boolean } | undefined>();
+  typeOf(await w.signal("approve").within(1)).is<{ ok: boolean }>();
   typeOf(await w.child(Trip, "b", input)).is<string>();
   typeOf(await w.step("d", () => 1).catch(() => "none")).is<number | string>();
   typeOf(await w.shielded(() => w.sleep(1))).is<null>();
@@ -90,16 +90,15 @@ app.workflow(Trip, async (w, input) => {
   const reserve = (guest: string, nights = 1) => Promise.resolve({ guest, nights });
   typeOf((await w.step("f", reserve, "Ann", 2).undo(reserve, "Ann")).nights).is<number>();
   typeOf(await w.options({ result: z.date() }).step("g", () => new Date())).is<Date>();
-  typeOf(await w.options({ rejects: [RangeError] }).step("h", () => {}).within(1))
-    .is<null | undefined>();
+  typeOf(await w.options({ rejects: [RangeError] }).step("h", () => {}).within(1)).is<null>();
   // @ts-expect-error Another argument type.
   w.step("i", reserve, 2);
   // @ts-expect-error An argument is missing.
   w.step("j", reserve, "Ann").cleanup(reserve);
   const child = w.child(Trip, "c", input);
-  typeOf(await child.undo(reserve, "Ann").within(1)).is<string | undefined>();
+  typeOf(await child.cleanup(reserve, "Ann").within(1)).is<string>();
   // @ts-expect-error An ordinary function does not get the attempt.
-  child.undo(({ key }: { key: string }) => key);
+  child.cleanup(({ key }: { key: string }) => key);
   const first = await w.race({ answer: w.signal("approve"), room: w.step("k", reserve, "Ann") });
   if (first.name === "answer") typeOf(first.value).is<{ ok: boolean }>();
   typeOf(await w.call(Order, "a", "total")).is<bigint>();

@@ -20,10 +20,7 @@ export interface CallOptions extends RequestOptions {
 }
 
 export interface StartOptions extends CallOptions {
-  /**
-   * Begins a new run if the key's earlier run has ended. The call then returns whether a run has
-   * begun.
-   */
+  /** Begins a new run if the key's earlier run has ended. */
   reuseKey?: boolean;
 }
 
@@ -88,7 +85,10 @@ export class ActorRef<D extends ActorDeclaration> {
     return (await this.request(name, params, options)).value;
   }
 
-  /** Returns once the command is stored, without waiting for its handler. */
+  /**
+   * Returns once the command is stored, without waiting for its handler. An exception there is
+   * retried, and a rejection becomes a dead letter.
+   */
   send<N extends Names<D, "api">>(
     name: N, ...args: Args<D, N, [options?: CallOptions]>
   ): Promise<void>;
@@ -205,10 +205,15 @@ export class ActorRef<D extends ActorDeclaration> {
     name: string, params: unknown, options: CallOptions = {},
   ): Promise<Observed<unknown>> {
     const { kind, result } = this.type.message(name, "api", "queries");
-    const checking = kind === "api" ? guard.checkCommand?.(this.#address) : undefined;
+    const checking = kind === "api" ? this.checkCommand() : undefined;
     if (checking) await checking;
     const { json, cursor } = await this.#post(name, params, options, { ...result.headers });
     return { value: this.type.decodeResult(name, json, (known) => result.decode(known)), cursor };
+  }
+
+  /** @internal */
+  protected checkCommand(): Promise<void> | undefined {
+    return guard.checkCommand?.(this.#address);
   }
 
   /** @internal A query that the node may hold for up to `seconds`. */
@@ -257,14 +262,14 @@ export class ActorRef<D extends ActorDeclaration> {
 export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
   #hasStarted = false;
 
-  /** Starts the run. A repeat with the same input changes nothing. */
+  /**
+   * Starts the run, and returns whether one has begun. A repeat with the same input returns false,
+   * and another input is rejected. A cluster below feature level 8 says so only for `reuseKey`.
+   */
   start(input: InputIn<W>, options: Reusing): Promise<boolean>;
-  start(input: InputIn<W>, options?: StartOptions): Promise<void>;
-  async start(input: InputIn<W>, given: StartOptions = {}): Promise<boolean | void> {
-    const { reuseKey, ...options } = given;
-    if (reuseKey) return this.#start("", this.#encode("start", input), given);
-    await this.request("start", input, options);
-    this.#hasStarted = true;
+  start(input: InputIn<W>, options?: StartOptions): Promise<boolean | undefined>;
+  async start(input: InputIn<W>, options: StartOptions = {}): Promise<boolean | undefined> {
+    return this.#start("", this.#encode("start", input), options);
   }
 
   async signal<N extends keyof Signals<W> & string>(
@@ -273,16 +278,16 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
     await this.request(name, value, options);
   }
 
-  /** Signals the run in one request, which first starts it if it does not exist. */
+  /** Does `start` and `signal` in one request, and returns whether a run has begun. */
   startAndSignal<N extends keyof Signals<W> & string>(
     input: InputIn<W>, name: N, value: Given<Signals<W>[N]>, options: Reusing,
   ): Promise<boolean>;
   startAndSignal<N extends keyof Signals<W> & string>(
     input: InputIn<W>, name: N, value: Given<Signals<W>[N]>, options?: StartOptions,
-  ): Promise<void>;
+  ): Promise<boolean | undefined>;
   async startAndSignal(
     input: unknown, name: string, value: unknown, options: StartOptions = {},
-  ): Promise<boolean | void> {
+  ): Promise<boolean | undefined> {
     const body = `{"input":${this.#encode("start", input)},"signal":${this.#encode(name, value)}}`;
     return this.#start(`.${name}`, body, options);
   }
@@ -295,9 +300,11 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
     suffix: string, body: string, { reuseKey, ...options }: StartOptions,
   ): Promise<boolean | undefined> {
     const name = `${reuseKey ? "start-again" : "start"}${suffix}`;
+    const checking = this.checkCommand();
+    if (checking) await checking;
     const { json } = await this.postText(name, body, true, options);
     this.#hasStarted = true;
-    return reuseKey ? (json as { started: boolean }).started : undefined;
+    return (json as { started: boolean } | null)?.started;
   }
 
   async cancel(options?: CallOptions): Promise<void> {

@@ -8,7 +8,7 @@ import { messageOf } from "../errors.js";
 import { parseJson } from "../values/json.js";
 import type { InputOut, OutcomeIn, Workflow, WorkflowDeclaration } from "../workflow.js";
 import { implementWorkflow } from "../workflow/code.js";
-import type { Cancellation, WorkflowContext, WorkflowFunction } from "../workflow/context.js";
+import type { WorkflowContext, WorkflowFunction } from "../workflow/context.js";
 import type { Context, QueryContext, Response } from "./context.js";
 import { locationIn } from "./location.js";
 import { escapingLogger } from "./log.js";
@@ -26,16 +26,17 @@ export interface AppOptions {
   idempotencyKeyTtlMs?: number;
   /** How long a finished run is kept. Default: 7 days. */
   workflowRetentionMs?: number;
-  /** For the workflows that do not choose their own. Default: "interrupt". */
-  cancellation?: Cancellation;
+  /** @deprecated It has no effect, because every run is strict. */
+  cancellation?: "strict";
 }
 
 export interface ActorOptions<D> {
   /** The handler timeout. Default: 30,000. */
   timeoutMs?: number;
   /**
-   * A command or timer that throws anything but a Reject runs again, after a pause that doubles
-   * from 100 ms to a minute. The actor's later messages wait. By default, an exception is final.
+   * A handler that throws anything but a Reject runs again, after a pause that doubles from 100 ms
+   * to a minute. The actor's later messages wait. By default, that holds unless a caller waits for
+   * the result. With true it holds for all commands, and with false an exception is final.
    */
   retryExceptions?: boolean;
   /** Runs before the next handler of an actor that the version `from` stored. */
@@ -43,8 +44,8 @@ export interface ActorOptions<D> {
 }
 
 export interface WorkflowOptions {
-  /** What `cancel` does. A run keeps the rule with which it started. Default: the app's. */
-  cancellation?: Cancellation;
+  /** @deprecated It has no effect, because every run is strict. */
+  cancellation?: "strict";
   /** Limits one attempt of a step that has no `timeoutMs`. Default: 60,000. */
   stepTimeoutMs?: number;
 }
@@ -63,6 +64,14 @@ export type Handlers<D> = {
 
 const WEEK_MS = 7 * 86_400_000;
 
+/** A program that has chosen another rule relies on it, and must not run under this one. */
+function checkCancellation({ cancellation }: { cancellation?: unknown }, owner: string): void {
+  if (cancellation === undefined || cancellation === "strict") return;
+  throw new TypeError(`${owner}: cancellation ${JSON.stringify(cancellation)} is not supported, ` +
+    "because every new run is strict; port the workflow as CHANGELOG.md describes, remove the " +
+    "option, and raise the app's version");
+}
+
 export class App {
   readonly #options: AppOptions;
   readonly #types = new Map<string, Implementation>();
@@ -72,6 +81,7 @@ export class App {
     const known =
       ["version", "shards", "idempotencyKeyTtlMs", "workflowRetentionMs", "cancellation"];
     checkOptions(options, known, name);
+    checkCancellation(options, name);
     this.#options = options;
   }
 
@@ -106,14 +116,10 @@ export class App {
     options: WorkflowOptions = {},
   ): this {
     checkOptions(options, ["cancellation", "stepTimeoutMs"], type.name);
-    const { cancellation = this.#options.cancellation } = options;
-    if (![undefined, "strict", "stop", "interrupt"].includes(cancellation)) {
-      throw new TypeError(`${type.name}: cancellation must be "strict", "stop" or "interrupt"`);
-    }
+    checkCancellation(options, type.name);
     const implementations = implementWorkflow({
       type: type as unknown as Workflow,
       run: run as unknown as WorkflowFunction,
-      cancellation,
       retentionMs: this.#options.workflowRetentionMs ?? WEEK_MS,
       stepTimeoutMs: options.stepTimeoutMs ?? 60_000,
       location: locationIn(new Error().stack),
@@ -123,7 +129,10 @@ export class App {
     return this;
   }
 
-  /** Sends a message when the app starts, such as one that sets a repeating timer. */
+  /**
+   * Sends a message whenever a version of the app becomes active, such as one that sets a repeating
+   * timer. Its handler must be safe to repeat.
+   */
   onStart<D extends ActorDeclaration, N extends Names<D, "api" | "internal">>(
     type: Actor<D>, key: string, name: N, ...args: Args<D, N>
   ): this;

@@ -113,6 +113,10 @@ export class Link {
         return await this.#send(node, "PUT", path, body, previous ? ALLOWANCE_MS : REGISTRATION_MS);
       } catch (error) {
         const { code, message } = error instanceof TroupeError ? error : { code: "", message: "" };
+        if (message.includes("troupe_rules_8")) {
+          throw new FatalError(code, `${message}; this SDK changes how runs are cancelled and ` +
+            "undone; follow the steps in the changelog, and raise the app's version");
+        }
         if (code !== "invalid_argument" && code !== "too_large") throw error;
         if (/\b(live_runs|tables)\W+is unknown/.test(message)) throw olderCluster();
         // The schemas may be too large, and only serve OpenAPI.

@@ -5,6 +5,8 @@ export interface Item {
   name: string;
   params?: unknown;
   caller?: string;
+  /** A client's `send`, for which no caller waits. */
+  async?: boolean;
   sender?: { type: string; key: string };
   tag?: string;
   value?: unknown;
@@ -25,6 +27,8 @@ export interface Turn {
   state_version: number;
   stamp?: string;
   lists_changes?: boolean;
+  /** A result with `retry_ms` may have an `error`. */
+  retry_errors?: boolean;
   now_ms: number;
   items: Item[];
   alone?: boolean;
@@ -55,7 +59,9 @@ export interface RunRecord {
   cause?: FailureCause;
   may_have_run?: boolean;
   undoes?: boolean;
+  demanded?: boolean;
   strict?: boolean;
+  rules?: number;
   undone?: boolean;
   held?: boolean;
   left_work?: boolean;

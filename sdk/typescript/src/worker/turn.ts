@@ -55,7 +55,7 @@ const TURN_CHARACTERS_MAX = 256 * 1024;
 /** With the above, these keep any one turn within the limits of an exchange. */
 const RESULT_BYTES_MAX = 12 * 1024 * 1024;
 const RESULT_VALUES_MAX = 900_000;
-/** The pauses of `retryExceptions`. */
+/** The pauses before a handler that has thrown runs again. */
 const RETRY_MS_MIN = 100;
 const RETRY_MS_MAX = 60_000;
 
@@ -63,6 +63,12 @@ const warnedOfDestroy = new WeakSet<Implementation>();
 
 export function isThenable(value: unknown): value is PromiseLike<unknown> {
   return typeof (value as PromiseLike<unknown> | undefined)?.then === "function";
+}
+
+/** By default only a caller that waits gets the error, because it can repeat its request. */
+function isRetried({ kind, async: isAsync }: Item, retryExceptions: boolean | undefined): boolean {
+  if (kind === "query") return false;
+  return retryExceptions ?? (kind === "call" ? isAsync === true : kind !== "request");
 }
 
 export class TurnRun implements TurnScope {
@@ -286,15 +292,16 @@ export class TurnRun implements TurnScope {
     const text = describe(error, this.#code.location);
     const isPlain = error instanceof InvalidValue || !(error instanceof Error);
     this.log.error(`troupe: ${this.label} failed: ${text}${isPlain ? "" : `\n${inspect(error)}`}`);
-    if (!this.#code.retryExceptions || !this.#isInHandler || c.item.kind === "query") {
+    if (!this.#isInHandler || !isRetried(c.item, this.#code.retryExceptions)) {
       return this.#add(c, JSON.stringify({ error: shorten(text) }));
     }
-    this.#retry(c, backoffMs(c.item.attempt, RETRY_MS_MIN, RETRY_MS_MAX, this.#host.clock));
+    const pauseMs = backoffMs(c.item.attempt, RETRY_MS_MIN, RETRY_MS_MAX, this.#host.clock);
+    this.#retry(c, pauseMs, this.turn.retry_errors ? shorten(text) : undefined);
   }
 
-  #retry(c: ItemContext, pauseMs: number): void {
+  #retry(c: ItemContext, pauseMs: number, error?: string): void {
     this.#isOver = true;
-    this.#add(c, `{"retry_ms":${Math.ceil(pauseMs)}}`);
+    this.#add(c, JSON.stringify({ retry_ms: Math.ceil(pauseMs), error }));
   }
 
   #add(c: ItemContext, result: string): void {

@@ -222,13 +222,9 @@ export class Worker {
 
   /** Throws if an option needs live runs, and this version has none. */
   #checkEngine(): true {
-    const { name, version, types, hasWorkflows } = this.#program;
+    const { name, version, hasWorkflows } = this.#program;
     if ((this.#host.hasLiveRuns = this.#link.hasLiveRuns)) return true;
     if (this.#keepsRuns) throw needsLiveRuns("keepRuns");
-    for (const { workflow } of types.values()) {
-      if (!workflow?.cancellation || workflow.cancellation === "interrupt") continue;
-      throw needsLiveRuns(`the option cancellation of ${workflow.type.name}`);
-    }
     if (hasWorkflows) {
       this.#log.info(`troupe: version ${version} of ${name} keeps the earlier workflow engine; ` +
         "raise the version to get live runs");
@@ -236,20 +232,10 @@ export class Worker {
     return true;
   }
 
-  #logDefaultCancellation(): void {
-    const names = [...this.#program.types]
-      .flatMap(([name, { workflow }]) => (workflow && !workflow.cancellation ? name : []))
-      .join(", ");
-    if (!names) return;
-    this.#log.info(`troupe: cancel only interrupts one wait of ${names}; to stop and undo runs, ` +
-      'give the app or workflow the option cancellation: "strict", or else "interrupt"');
-  }
-
   async #serve(): Promise<void> {
     let stopServing: (() => Promise<unknown>) | undefined;
     try {
       this.#log.info(`troupe: serving ${this.#program.name}, version ${this.#program.version}`);
-      if (this.#host.hasLiveRuns) this.#logDefaultCancellation();
       stopServing = this.#platform.serve(this.#leases, this.#log);
       this.#awaitRenewal();
       this.#leases.replace(this.#link.destination, []);

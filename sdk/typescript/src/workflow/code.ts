@@ -3,12 +3,13 @@
 import crypto from "node:crypto";
 import * as z from "zod";
 import { actor, type Actor } from "../actor.js";
+import { StepTimeout } from "../errors.js";
 import { Codec } from "../values/codec.js";
 import { shorten } from "../values/json.js";
 import { describe } from "../worker/location.js";
 import type { Handler, Implementation } from "../worker/turn.js";
 import type { Workflow } from "../workflow.js";
-import type { Cancellation, UndoAttempt, WorkflowFunction } from "./context.js";
+import type { UndoAttempt, WorkflowFunction } from "./context.js";
 import type { Execution } from "./live/execution.js";
 import type { Effect, EffectStep, LiveStep } from "./live/step.js";
 import type { Wait } from "./live/waits.js";
@@ -33,8 +34,6 @@ export interface Probe {
 export interface WorkflowCode {
   readonly type: Workflow;
   readonly run: WorkflowFunction;
-  /** Undefined if neither the app nor the workflow has chosen. */
-  readonly cancellation: Cancellation | undefined;
   readonly retentionMs: number;
   readonly stepTimeoutMs: number;
   readonly location: string | undefined;
@@ -91,6 +90,10 @@ export function divergence(difference: string): string {
     "w.version before it changes a step";
 }
 
+export function timeoutOf(label: string, ms: number): StepTimeout {
+  return new StepTimeout(`${label} did not end within ${ms} ms`);
+}
+
 export function needsLiveRuns(feature: string): TypeError {
   return new TypeError(`${feature} needs live runs, but this version of the app is on the ` +
     "earlier workflow engine; raise the app's version");
@@ -132,7 +135,7 @@ export function implementWorkflow(code: WorkflowCode): Implementation[] {
       loaded ??= (await import("./released/handlers.js")).handlersOf(code);
       return loaded[index]?.get(name)?.(c, input);
     }]));
-    return { type, handlers, isReplay: true, location: code.location };
+    return { type, handlers, isReplay: true, retryExceptions: false, location: code.location };
   };
   const result = z.object({ state: z.string(), text: z.string() });
   const internal = { run: { params: effectRequest, result } };

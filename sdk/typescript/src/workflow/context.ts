@@ -6,26 +6,22 @@ import type {
   InputIn, OutcomeOut, ProgressIn, Signals, Status, Workflow, WorkflowDeclaration,
 } from "../workflow.js";
 
-/**
- * How a run ends. Under "strict", it is either done or undone, together with its children. Like
- * "stop", that makes every step after a `cancel` throw RunCancelled, unless it is shielded.
- * "interrupt" makes one wait for sleeps, signals or children throw Cancelled.
- */
-export type Cancellation = "strict" | "stop" | "interrupt";
-
 type Commands<D> = Names<D, "api" | "internal">;
 
 /**
- * Work that has started. Awaiting it waits for its result, and throws StepFailed, StepUncertain,
- * RunCancelled or Cancelled. Steps that start before the first `await` run in parallel.
+ * Work that has started. Awaiting it waits for its result, and throws StepFailed, StepUncertain or
+ * RunCancelled. Steps that start before the first `await` run in parallel. If the function waits
+ * for a step but ends without its result, as after a `Promise.all` that has failed, the step is
+ * stopped and undone.
  */
 export interface BaseStep<T> extends Pick<Promise<T>, "then" | "catch" | "finally"> {
   /**
    * Registers a function that undoes this step if the run fails or is cancelled. It also runs if
-   * this step's outcome is unknown, but not if this step has failed or never began.
+   * this step's outcome is unknown, but not if this step has failed or never began. A child undoes
+   * itself, so its step takes none.
    *
    * @example
-   * await w.child(Trip, key, input).undo(apologize, guest);
+   * await w.step("charge", charge, card, 500).undo(refund, card);
    */
   undo<A extends unknown[]>(fn: (...args: A) => unknown, ...args: A): this;
   /** The same with a call, which takes the arguments of `w.call`. */
@@ -44,10 +40,10 @@ export interface BaseStep<T> extends Pick<Promise<T>, "then" | "catch" | "finall
 /** A step of `w.step`. */
 export interface FunctionStep<T> extends BaseStep<T> {
   /**
-   * Waits for at most this long, and gives `undefined` after that. The step goes on. A result of
-   * `undefined` becomes null here.
+   * Waits for at most this long, and then throws StepTimeout. The step goes on until the function
+   * ends, so you can wait again. A result of `undefined` becomes null here.
    */
-  within(ms: number): Promise<(T extends void ? null : T) | undefined>;
+  within(ms: number): Promise<T extends void ? null : T>;
   /**
    * Ends the retries, and aborts the attempt's `signal`. Awaiting the step still gives its real
    * outcome. If nothing reads its result, it is undone even if the run completes.
@@ -57,8 +53,8 @@ export interface FunctionStep<T> extends BaseStep<T> {
 
 /** Any other step. */
 export interface Step<T> extends BaseStep<T> {
-  /** Waits for at most this long, and gives `undefined` after that. The step goes on. */
-  within(ms: number): Promise<T | undefined>;
+  /** Waits for at most this long, and then throws StepTimeout. You can wait again. */
+  within(ms: number): Promise<T>;
 }
 
 /** One attempt of a step's function, which gets it from `attempt()`. */
@@ -118,7 +114,8 @@ export interface StepOptions extends RetryOptions {
   limit?: Limit;
   /**
    * These errors end the retries like a Reject, and the wait throws them again, with their message
-   * and fields. The journal has the position in this list, so add new classes at its end.
+   * and fields. The journal has the class's name and position, so add new classes at the end, and
+   * have a bundler keep their names.
    */
   rejects?: readonly ErrorClass[];
 }
@@ -137,7 +134,7 @@ export interface StepStarter {
   ): FunctionStep<Awaited<T>>;
 }
 
-/** Another run of this app. A step fails if that run does not exist. */
+/** Another run of this app. If it does not exist, `signal` fails and `result` gets stuck. */
 export interface OtherRun<W> {
   signal<N extends keyof Signals<W> & string>(name: N, value: Given<Signals<W>[N]>): Step<null>;
   cancel(): Step<null>;
@@ -187,8 +184,8 @@ export interface WorkflowContext<W> extends StepStarter {
   /** The oldest queued signal of this name. Only a wait that returns it consumes it. */
   signal<N extends keyof Signals<W> & string>(name: N): Step<z.output<Signals<W>[N]>>;
   /**
-   * Starts another run, whose key must be free. A strict run owns its child: if it is undone, so is
-   * the child, even after completing.
+   * Starts another run, whose key must be free. This run owns the child: if it is undone, so is the
+   * child, even after completing.
    */
   child<C extends WorkflowDeclaration>(
     type: Workflow<C>, key: string, input: InputIn<C>,
@@ -204,8 +201,8 @@ export interface WorkflowContext<W> extends StepStarter {
   /** Gives the index of the step that ended first, without throwing its error. */
   race(steps: readonly BaseStep<unknown>[]): Promise<number>;
   /**
-   * Gives the name and result of the step that ended first, or throws its error. The others go on,
-   * and a signal that loses stays queued.
+   * Gives the name and result of the step that ended first, or throws its error. The others go on
+   * until the function ends, and are then stopped and undone. A signal that loses stays queued.
    *
    * @example
    * const { name, value } = await w.race({ paid: w.signal("paid"), late: w.sleep(60_000) });

@@ -78,7 +78,7 @@ function fail(): void {
 }
 
 test("an end user gets rejections, but no exception", async (t) => {
-  const app = new App("faulty", { cancellation: "strict" });
+  const app = new App("faulty");
   const sim = await Simulation.start(app.actor(Cart, { pay: fail })
     .workflow(Errand, async (w, { way }) => {
       if (way === "stuck") fail();

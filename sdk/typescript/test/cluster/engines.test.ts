@@ -5,6 +5,7 @@ import type { App, TroupeError } from "troupe";
 import { Simulation } from "troupe/testing";
 import { WorkerProbe } from "#lib/testing/simulation/probe.js";
 import { addScenarios, Flow, type Engine } from "../unit/scenarios.js";
+import { useEarlierRule } from "./earlier-rule.js";
 
 // As in production, without further replays.
 mock.method(WorkerProbe.prototype, "review", () => false);
@@ -31,4 +32,4 @@ async function liveEngine(app: App): Promise<Engine> {
   };
 }
 
-addScenarios(liveEngine);
+addScenarios(liveEngine, (t) => useEarlierRule(t, "interrupt", Flow));

@@ -6,7 +6,7 @@ import { writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { App, workflow } from "troupe";
+import { actor, App, workflow } from "troupe";
 import { explore, type Trial } from "troupe/testing";
 import { plant, type Example } from "../examples/planted.js";
 import * as shop from "../examples/shop.js";
@@ -93,6 +93,17 @@ test("a step's retries stay on time while a plan waits for another run's sleep",
   const start = (key: string) => `+50 call Trip ${key} start {"guest":"Ann","cents":1}`;
   const actions = [start("t1"), "+50 effect-error hotel 8", start("t2"), "+50 wait 0 1"];
   assert.equal(await repeat(trips, ...actions, "+0 wait 1 1"), "passed");
+});
+
+test("a handler that still throws at the end fails the trial", async () => {
+  const Job = actor("Job", { api: { plan: {} }, internal: { work: {} } });
+  const app = new App("jobs").actor(Job, {
+    plan: (c) => c.send(Job, "other", "work"),
+    work: () => Promise.reject(new Error("no route")),
+  });
+  const trial = (t: Trial) => (t.mayCall(Job, ["j"], "plan"), t.run());
+  assert.match(await repeat({ app, trial }, "+0 call Job j plan {}"),
+    /leaves an actor of Job blocked by an exception.*no route/s);
 });
 
 test("a mistake in the test ends the exploration", async () => {

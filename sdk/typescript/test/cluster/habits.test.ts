@@ -13,7 +13,7 @@ type Context = WorkflowContext<typeof Flow.parts>;
 type Body = (w: Context) => PromiseLike<unknown>;
 
 async function simulate(t: TestContext, body: Body) {
-  const app = new App("flows").workflow(Flow, async (w) => body(w), { cancellation: "stop" });
+  const app = new App("flows").workflow(Flow, async (w) => body(w));
   const sim = await Simulation.start(app, { nodes: 1 });
   t.after(() => sim.close());
   const run = sim.client.workflow(Flow, "r");
@@ -35,7 +35,7 @@ test("the losers of earlier races take no signal from a later one, and log nothi
   const branches: Body[] = [
     pay,
     (w) => w.signal("paid").then(({ n }) => n),
-    (w) => w.signal("paid").within(99 * HOUR_MS).then((paid) => paid?.n),
+    (w) => w.signal("paid").within(99 * HOUR_MS).then((paid) => paid.n),
     (w) => Promise.race([pay(w), w.sleep(99 * HOUR_MS)]),
     async (w) => {
       await w.step("ask", () => 1);
@@ -59,12 +59,12 @@ test("a loser that sets a flag, or is awaited again, still gets its signal", asy
     let seen = 0;
     await Promise.race([pay(w).then((n) => void (seen = n)), w.sleep(1)]);
     await w.sleep(2 * HOUR_MS);
-    return await w.signal("paid").within(1) ?? seen;
+    return await w.signal("paid").within(1).catch(() => seen);
   }, async (w) => {
     const first = pay(w);
     await Promise.race([first, w.sleep(1)]);
     await w.sleep(2 * HOUR_MS);
-    return [await first, await w.signal("paid").within(1)][0];
+    return [await first, await w.signal("paid").within(1).catch(() => 0)][0];
   }, async (w) => {
     const first = pay(w);
     await Promise.race([first, w.sleep(1)]);
@@ -115,7 +115,7 @@ test("a loser that adds to a total, or is awaited last, has swallowed nothing", 
     const first = pay(w);
     await Promise.race([first, w.sleep(1)]);
     await w.sleep(1.5 * HOUR_MS);
-    return await w.signal("paid").within(1) ?? first;
+    return await w.signal("paid").within(1).catch(() => first);
   }), 1);
 });
 

@@ -17,7 +17,7 @@ const Flow = workflow("Flow", { result: z.unknown() });
 type Body = (w: WorkflowContext<typeof Flow.parts>) => PromiseLike<unknown>;
 
 async function simulate(t: TestContext, body?: Body) {
-  const app = new App("shop", { cancellation: "stop" }).actor(Stock, { free: () => 7 });
+  const app = new App("shop").actor(Stock, { free: () => 7 });
   app.workflow(Flow, async (w) => body?.(w)).workflow(Cart, async (w, { items }) => {
     let cents = 0;
     while (items-- > 0) w.setProgress({ cents: (cents += (await w.signal("add")).cents) });
@@ -86,18 +86,17 @@ test("an invalid start or signal is rejected, and takes no key", async (t) => {
   await assert.rejects(cart.signal("add", { cents: 0 }), { code: "invalid_argument" });
 });
 
-test("w.call and w.send reach a run, and a step for a missing run fails", async (t) => {
+test("w.call and w.send reach a run, and a signal for a missing run fails", async (t) => {
   const { flow } = await simulate(t, async (w) => {
     const cart = w.workflow(Cart, "c");
-    const missing = await Promise.all([cart.signal("add", { cents: 1 }), cart.result()]
-      .map((step) => step.catch((error: Error) => error.name)));
+    const missing = await cart.signal("add", { cents: 1 }).catch((error: Error) => error.name);
     await w.call(Cart, "c", "start", { items: 2 });
     await w.call(Cart, "c", "add", { cents: 2 });
     w.send(Cart, "c", "add", { cents: 3 });
     return [missing, await cart.result(), (await cart.status()).progress];
   });
   await flow.start({});
-  assert.deepEqual(await flow.result(), [["StepFailed", "StepFailed"], 5, { cents: 5 }]);
+  assert.deepEqual(await flow.result(), ["StepFailed", 5, { cents: 5 }]);
 });
 
 test("retryExceptions repeats a command and a timer, with a growing pause", async (t) => {

@@ -1,10 +1,11 @@
-// The rules by which a run ends, and starting a finished run's key again.
+// How a run ends, also a stored one of the rule "stop", and starting a finished run's key again.
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
 import { App, attempt, Reject, StepUncertain, workflow, type WorkflowContext } from "troupe";
 import { Simulation } from "troupe/testing";
 import * as z from "zod";
+import { useEarlierRule } from "./earlier-rule.js";
 
 const [MINUTE_MS, DAY_MS] = [60_000, 86_400_000];
 const CANCELLED = ["failed", "the run was cancelled"];
@@ -33,7 +34,7 @@ async function start(
   done.length = 0;
   down.clear();
   for (const text of failing) down.add(text);
-  const app = new App("shop", { cancellation: "stop" });
+  const app = new App("shop");
   app.workflow(Order, async (w, { round }) => await body(w, round) ?? null);
   app.workflow(Parcel, async (w) => {
     await w.step("ship", note, "ship").undo(note, "recall");
@@ -52,6 +53,11 @@ async function start(
   return { sim, run, after };
 }
 
+function startStored(...[t, ...rest]: Parameters<typeof start>): ReturnType<typeof start> {
+  useEarlierRule(t, "stop", Order, Parcel);
+  return start(t, ...rest);
+}
+
 for (const endsInShield of [false, true]) {
   const where = endsInShield ? "inside a shield" : "outside a shield";
 
@@ -66,8 +72,8 @@ for (const endsInShield of [false, true]) {
     assert.deepEqual(done, ["charge", "ship", "recall", "refund"]);
   });
 
-  test(`a cancellation meets the cleanup steps of a run that has ended ${where}`, async (t) => {
-    const { sim, run, after } = await start(t, async (w) => {
+  test(`a cancellation meets the cleanup of a stored run that has ended ${where}`, async (t) => {
+    const { sim, run, after } = await startStored(t, async (w) => {
       await w.step("lock", note, "lock").cleanup(note, "unlock");
       await (endsInShield ? w.shielded(() => charge(w)) : charge(w));
     }, ["unlock", "refund"]);
@@ -81,8 +87,8 @@ for (const endsInShield of [false, true]) {
   });
 }
 
-test("a step that a cancellation refuses undoes the run although nothing awaits it", async (t) => {
-  const { run, after } = await start(t, async (w) => {
+test("a refused step undoes a stored run although nothing awaits it", async (t) => {
+  const { run, after } = await startStored(t, async (w) => {
     await w.shielded(async () => {
       await charge(w);
       await w.sleep(MINUTE_MS);
@@ -105,8 +111,8 @@ test("a function that catches its cancellation cannot escape by a restart", asyn
   assert.deepEqual(done, ["charge", "refund"]);
 });
 
-test("a cancellation outlasts a shielded restart, and reaches earlier children", async (t) => {
-  const { run, after } = await start(t, async (w, round) => {
+test("a stored run's cancellation outlasts a restart, and reaches earlier children", async (t) => {
+  const { run, after } = await startStored(t, async (w, round) => {
     if (round === 0) {
       void w.child(Parcel, "p", {});
       return w.restart({ round: 1 });
@@ -165,10 +171,10 @@ for (const [bug, remedy] of [
   });
 }
 
-test("undoing cancels a child with an undo step, and shows the error meanwhile", async (t) => {
-  const { after } = await start(t, async (w) => {
+test("a stored run cancels a child with an undo step, and shows its error", async (t) => {
+  const { after } = await startStored(t, async (w) => {
     await charge(w);
-    await w.child(Parcel, "p", {}).undoOptions().undo(note, "revoke").within(1000);
+    await w.child(Parcel, "p", {}).undo(note, "revoke").within(1000).catch(() => null);
     throw new Reject("not approved");
   }, ["recall"]);
   assert.deepEqual(await after(), ["running", "not approved"]);
@@ -177,8 +183,8 @@ test("undoing cancels a child with an undo step, and shows the error meanwhile",
   assert.deepEqual(done, ["charge", "ship", "recall", "refund"]);
 });
 
-test("a failed run starts no queued effect, and can be cancelled", async (t) => {
-  const { run, after } = await start(t, async (w) => {
+test("a failed stored run starts no queued effect, and can be cancelled", async (t) => {
+  const { run, after } = await startStored(t, async (w) => {
     const limited = w.options({ limit: { name: "mail", max: 1, perMs: MINUTE_MS } });
     for (const text of "abc") void limited.step("mail", note, text);
     void w.step("log", note, "log");
@@ -231,14 +237,16 @@ test("reuseKey replaces only a run that has ended, along with its children", asy
     await w.child(Parcel, `${w.key}-0`, {});
     return `${round} ${text}`;
   });
-  assert.equal(await run.start({ round: 0 }), undefined);
+  assert.equal(await run.start({ round: 0 }), false);
   assert.equal((await run.status()).progress, 1);
   const reuseKey = true;
   for (const round of [1, 2]) {
     const request = () => run.startAndSignal(
       { round }, "go", { text: "first" }, { reuseKey, idempotencyKey: `request ${round}` });
     assert.equal(await request(), true);
-    assert.equal(await run.startAndSignal({ round: 9 }, "go", {}, { reuseKey }), false);
+    await assert.rejects(run.startAndSignal({ round: 9 }, "go", {}, { reuseKey }),
+      { reason: "run_exists" });
+    assert.equal(await run.startAndSignal({ round }, "go", {}, { reuseKey }), false);
     assert.equal(await run.start({ round }, { reuseKey }), false);
     await after();
     await sim.client.workflow(Parcel, "o-0").signal("go", {});

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { actor, App, Reject, workflow } from "troupe";
 import * as z from "zod";
 
-const app = new App("runtime", { cancellation: "stop" });
+const app = new App("runtime");
 const tenants = new AsyncLocalStorage<string>();
 const hasInspector = () => (process as { moduleLoadList?: string[] }).moduleLoadList
   ?.includes("NativeModule inspector") ?? false;

@@ -28,7 +28,7 @@ const decline = () => Promise.reject(new Reject("no"));
 async function simulate(t: TestContext, body: Body) {
   const notes: unknown[] = [];
   const note = (what: unknown): void => void notes.push(what);
-  const app = new App("flows", { cancellation: "stop" })
+  const app = new App("flows")
     .workflow(Flow, async (w, { round }) => body(w, { note, sim, round }));
   const sim: Simulation = await Simulation.start(app, { nodes: 1 });
   t.after(() => sim.close());
@@ -91,11 +91,14 @@ test("a listed class ends the retries, and is thrown again with its fields", asy
   assert.deepEqual(notes, [[1, false]]);
 });
 
-test("timeouts count as attempts, and an uncertain step with an undo step fails", async (t) => {
+test("timeouts count as attempts, and an uncertain step is undone only on request", async (t) => {
   const { run, notes } = await simulate(t, (w, { note, sim }) => w
     .options({ retries: 1, timeoutMs: 100 }).step("a", () => (note(attempt().key), sim.sleep(500)))
     .undo(() => note(attempt().undoneKey)));
-  await assert.rejects(run.result(), { reason: "run_failed", message: /attempt 2 timed out/ });
+  await assert.rejects(run.result(), /is stuck: .*attempt 2 timed out/);
+  assert.equal(notes.length, 2);
+  await run.cancel();
+  await assert.rejects(run.result(), { reason: "run_failed" });
   assert.deepEqual(notes, Array(3).fill(notes[0]));
 });
 
@@ -142,14 +145,12 @@ test("cleanup runs before a restart, after success and after a failure", async (
   for (const fails of [false, true]) {
     const { run, notes } = await simulate(t, async (w, { note, round }) => {
       await w.step("a", () => round).cleanup(() => note(attempt().result)).undo(note, "undo");
-      await w.step("b", one).cleanup(decline);
       w.step("c", decline).cleanup(note, "never ran");
       await w.sleep(1000);
       return round === 0 ? w.restart({ round: 1 }) : fails && decline();
     });
     const end = await run.result().catch((error: Error) => error.message);
-    assert.deepEqual([end, notes],
-      fails ? ["no; step 5 (effect cleanup b) failed: no", [0, "undo", 1]] : [false, [0, 1]]);
+    assert.deepEqual([end, notes], fails ? ["no", [0, "undo", 1]] : [false, [0, 1]]);
   }
 });
 

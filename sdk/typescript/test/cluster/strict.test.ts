@@ -1,4 +1,4 @@
-// The rule "strict", and the results that were wrong under every rule.
+// Runs under the rule "strict" of 0.6.0: stored ones, and those that begin at feature level 7.
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
@@ -7,6 +7,7 @@ import vm from "node:vm";
 import { actor, App, Reject, workflow, type WorkflowContext } from "troupe";
 import { Simulation } from "troupe/testing";
 import * as z from "zod";
+import { useEarlierRule } from "./earlier-rule.js";
 
 const [MINUTE_MS, DAY_MS] = [60_000, 86_400_000];
 const UNDONE = ["failed", "the run was cancelled", true];
@@ -47,7 +48,8 @@ async function start(
   done.length = 0;
   down.clear();
   down.add(failing);
-  const app = new App("shop", { cancellation, workflowRetentionMs: 5 * DAY_MS });
+  useEarlierRule(t, cancellation, Job);
+  const app = new App("shop", { workflowRetentionMs: 5 * DAY_MS });
   app.workflow(Job, async (w) => await bodies[w.key]?.(w) ?? null);
   app.actor(Clock, {
     tick: (c) => c.send(Job, "order", "start", {}, { reuseKey: true }),

@@ -1,4 +1,4 @@
-// Each wrong workflow fails as docs/concepts/workflow-rules.md says, and each right one works.
+// Each wrong workflow fails as docs/concepts/replay.md says, and each right one works.
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
@@ -14,7 +14,7 @@ const Example = workflow("Example", { input: z.object({}), result: z.string() })
 type Body = (w: rules.Workflow) => PromiseLike<unknown>;
 
 function deployed(body: Body, version = 1): App {
-  const app = new App("rules", { version, cancellation: "strict" });
+  const app = new App("rules", { version });
   app.workflow(Example, async (w) => String(await body(w)));
   return app;
 }

@@ -7,12 +7,13 @@ import { EventEmitter, once } from "node:events";
 import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
-  actor, App, attempt, Cancelled, Reject, RunCancelled, StepFailed, StepUncertain, workflow,
+  actor, App, attempt, Reject, RunCancelled, StepFailed, StepUncertain, workflow,
   type WorkflowContext,
 } from "troupe";
 import { TestCluster } from "troupe/testing";
 import * as z from "zod";
 import { recorder } from "../unit/turns.js";
+import { useEarlierRule } from "./earlier-rule.js";
 
 const parts = {
   input: z.object({ n: z.int().min(0).default(0), id: z.string().default(randomUUID) }),
@@ -20,7 +21,7 @@ const parts = {
   signals: { go: z.object({ text: z.string().max(9).default("") }) },
 };
 const Flow = workflow("Flow", parts);
-const Stoppable = workflow("Stoppable", parts);
+const Stored = workflow("Stored", parts);
 const Stock = actor("Stock", {
   state: z.object({ taken: z.int() }),
   api: { take: { params: z.object({ count: z.int() }), result: z.int() } },
@@ -44,10 +45,11 @@ test("live runs", async (t) => {
   const bodies = new Map<string, Body>();
   const dispatch = async (...[w, input]: Parameters<Body>) =>
     await bodies.get(w.key.split(".")[0]!)!(w, input);
+  useEarlierRule(t, "interrupt", Stored);
   const app = new App("flows")
     .actor(Stock, { take: (c, { count }) => (c.state.taken += count) })
     .workflow(Flow, dispatch)
-    .workflow(Stoppable, dispatch, { cancellation: "stop" });
+    .workflow(Stored, dispatch);
   const serve = () => app.start({ endpoints: cluster.endpoints, token: "", logger: recorder(log) });
   let worker = await serve();
   t.after(() => worker.stop().finally(() => cluster.stop()));
@@ -134,7 +136,7 @@ test("live runs", async (t) => {
     const run = await start(async (w) => {
       const first = w.signal("go");
       await Promise.race([first, (async () => w.sleep(1))()]);
-      await w.signal("go").within(1);
+      await w.signal("go").within(1).catch(() => null);
       return [await w.signal("go"), await first];
     });
     await run.reached(5);
@@ -169,7 +171,7 @@ test("live runs", async (t) => {
         /cannot start/],
     ];
     await Promise.all(cases.map(async ([body, cause]) => {
-      const { phase, error } = await (await start(body, Stoppable)).settled();
+      const { phase, error } = await (await start(body)).settled();
       assert.equal(phase, "stuck");
       assert.match(error, cause);
       assert.match(error, /\(workflow\.test\.ts:\d+\)$/m);
@@ -184,12 +186,12 @@ test("live runs", async (t) => {
     assert.equal(await run.outcome(), "caught");
     assert.equal(run.logged().match(/without awaiting a branch that failed: no/g)?.length, 1);
 
-    // Without the rule "stop", as on the earlier engine.
-    assert.equal(await resultOf(async (w) => {
+    const stored = await start(async (w) => {
       const early = w.step("a", () => 1).then(boom);
       await w.step("b", () => 1).then(() => w.sleep(1));
       return early.catch(() => "caught");
-    }), "caught");
+    }, Stored);
+    assert.equal(await stored.outcome(), "caught");
   });
 
   await t.test("a result that the code cannot read is kept until it can", async () => {
@@ -249,7 +251,7 @@ test("live runs", async (t) => {
     assert.deepEqual([await run.outcome(), ran], [{ text: "a" }, [0, 1]]);
   });
 
-  await t.test("an interruption waits for an effect, and then ends one wait", async () => {
+  await t.test("a stored run's interruption waits for an effect, and ends one wait", async () => {
     const gate = new EventEmitter();
     const started = once(gate, "started");
     const run = await start(async (w) => {
@@ -259,9 +261,10 @@ test("live runs", async (t) => {
         return attempt().signal.aborted;
       });
       await w.shielded(() => w.sleep(1));
-      const isCancelled = await w.signal("go").catch((error) => error instanceof Cancelled);
+      const isCancelled = await w.signal("go")
+        .catch((error) => error instanceof RunCancelled && error instanceof StepFailed);
       return [isAborted, isCancelled, await w.signal("go")];
-    });
+    }, Stored);
     await started;
     await run.signal("go", { text: "early" });
     await run.cancel();
@@ -272,8 +275,9 @@ test("live runs", async (t) => {
   await t.test("after a stop, outcomes in flight come first, and nothing else starts", async () => {
     const gate = new EventEmitter();
     const started = once(gate, "started");
+    const seen: unknown[] = [];
     const run = await start(async (w) => {
-      const seen: unknown[] = [];
+      seen.length = 0;
       const note = (step: PromiseLike<unknown>) => step.then(
         (value) => seen.push(value), (error) => seen.push(error instanceof RunCancelled));
       await Promise.all([note(w.sleep(HOUR_MS)), note(w.step("a", () => {
@@ -283,11 +287,12 @@ test("live runs", async (t) => {
       await note(w.call(Stock, w.key, "take", { count: 1 }));
       assert.throws(() => w.send(Stock, w.key, "take", { count: 1 }), RunCancelled);
       assert.throws(() => void w.restart({}), RunCancelled);
-      return seen;
-    }, Stoppable);
+      seen.push("end");
+    });
     await started;
     await run.cancel();
-    assert.deepEqual(await run.outcome(), ["done", true, true]);
+    await assert.rejects(run.outcome(), { message: "the run was cancelled" });
+    assert.deepEqual(seen, ["done", true, true, "end"]);
     assert.deepEqual(await run.states(), ["abandoned", "completed"]);
   });
 
@@ -296,7 +301,6 @@ test("live runs", async (t) => {
     const undone: unknown[] = [];
     const run = await start(async (w) => {
       await w.call(Stock, w.key, "take", { count: 5 }).undo(Stock, w.key, "take", { count: -5 });
-      await w.step("kept", () => 1).undo(decline);
       let name = "";
       for (const action of [() => "made", boom, decline]) {
         name += "x";
@@ -305,7 +309,7 @@ test("live runs", async (t) => {
           .catch((error) => error instanceof StepUncertain || decline());
       }
     });
-    await assert.rejects(run.outcome(), { message: "no; step 8 (effect undo kept) failed: no" });
+    await assert.rejects(run.outcome(), { message: "no" });
     assert.deepEqual(undone, [["xx", "xx", undefined], ["x", "x", "made"]]);
     assert.equal(await client.ref(Stock, run.key).call("take", { count: 0 }), 0);
   });
@@ -316,7 +320,7 @@ test("live runs", async (t) => {
       await w.step("a", () => 1).undoOptions(noRetry).undo(() => ++attempts > 1 || boom());
       decline();
     });
-    assert.match((await run.settled()).error, /^step 2 \(effect undo a\) has an unknown outcome/);
+    assert.match((await run.settled()).error, /^step 2 \(effect undo a\) has not succeeded/);
     await run.resume();
     await assert.rejects(run.outcome(), { message: "no" });
     assert.equal(attempts, 2);
@@ -332,7 +336,7 @@ test("live runs", async (t) => {
       });
       await w.signal("go");
       step.cancel();
-      return w.race([step]);
+      return 0;
     });
     await begun;
     await run.signal("go", {});

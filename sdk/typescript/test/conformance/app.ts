@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { appendFile, readFile } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
-  actor, App, attempt, Cancelled, double, Reject, Retry, StepUncertain, workflow,
+  actor, App, attempt, double, Reject, Retry, RunCancelled, StepTimeout, StepUncertain, workflow,
   type FunctionStep, type Step, type StepOptions, type WorkflowContext,
 } from "troupe";
 import * as z from "zod";
@@ -146,10 +146,10 @@ app.workflow(Fan, async (w, { count, ms }) => {
 app.workflow(Approval, async (w, { timeout_ms }) => {
   try {
     const answer = await w.signal("approve").within(timeout_ms);
-    if (!answer) return "timed out";
     return answer.ok ? "approved" : "denied";
   } catch (error) {
-    if (error instanceof Cancelled) await w.step("undo", () => undefined);
+    if (error instanceof StepTimeout) return "timed out";
+    if (error instanceof RunCancelled) await w.shielded(() => w.step("undo", () => undefined));
     throw error;
   }
 });
@@ -257,7 +257,7 @@ function scenario(name: string, run: Scenario) {
     const undoable = (name: string) =>
       work(name).undoOptions(RETRIED).undo(working, path, `undo_${name}`);
     return run(w, { path, work, undoable });
-  }, { cancellation: "stop" });
+  });
   return type;
 }
 

@@ -28,10 +28,11 @@ app.workflow(Subscription, async (w, { months }) => {
       break;
     }
     paid++;
-    if (await w.signal("stop").within(MONTH_MS)) break;
+    const { name } = await w.race({ stop: w.signal("stop"), month: w.sleep(MONTH_MS) });
+    if (name === "stop") break;
   }
   return paid;
-}, { cancellation: "strict" });
+});
 
 export async function trial(t: Trial): Promise<void> {
   const customers = ["ann", "bo"];

@@ -1,6 +1,6 @@
 // A booking holds a seat for a limited time, and buys it once it is paid.
 
-import { actor, App, Reject, workflow } from "troupe";
+import { actor, App, Reject, StepTimeout, workflow } from "troupe";
 import type { Trial } from "troupe/testing";
 import * as z from "zod";
 
@@ -36,9 +36,13 @@ app.actor(Seat, {
 app.workflow(Booking, async (w) => {
   const guest = w.key;
   await w.call(Seat, "a1", "hold", { guest }).undo(Seat, "a1", "release", { guest });
-  if (!(await w.signal("paid").within(15 * MINUTE_MS))) throw new Reject("not paid");
+  try {
+    await w.signal("paid").within(15 * MINUTE_MS);
+  } catch (error) {
+    throw error instanceof StepTimeout ? new Reject("not paid") : error;
+  }
   await w.call(Seat, "a1", "sell", { guest });
-}, { cancellation: "strict" });
+});
 
 export async function trial(t: Trial): Promise<void> {
   const guests = ["ann", "bo"];

@@ -1,6 +1,6 @@
 // A trip reserves a flight and a hotel, waits for an approval, and charges a card.
 
-import { App, attempt, Reject, workflow } from "troupe";
+import { App, attempt, Reject, StepTimeout, workflow } from "troupe";
 import type { Trial } from "troupe/testing";
 import * as z from "zod";
 
@@ -33,12 +33,16 @@ app.workflow(Trip, async (w) => {
   const flight = w.step("flight", hold, `${w.key} flight`);
   const hotel = w.step("hotel", hold, `${w.key} hotel`);
   await Promise.all([flight.undo(release), hotel.undo(release)]);
-  const answer = await w.signal("approve").within(48 * 3_600_000);
-  if (!answer?.ok) throw new Reject("not approved");
+  try {
+    const answer = await w.signal("approve").within(48 * 3_600_000);
+    if (!answer.ok) throw new Reject("not approved");
+  } catch (error) {
+    throw error instanceof StepTimeout ? new Reject("not approved") : error;
+  }
   await w.step("charge", hold, `${w.key} charge`).undo(release);
   await w.step("mail", () => undefined);
   return "booked";
-}, { cancellation: "strict" });
+});
 
 export async function trial(t: Trial): Promise<void> {
   const keys = ["t1", "t2"];

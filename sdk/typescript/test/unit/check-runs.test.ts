@@ -67,6 +67,17 @@ test("a stuck run is checked with the version that it takes when it is resumed",
   assert.deepEqual(listed.map(({ key }) => key), ["unfixed"]);
 });
 
+test("a completed child that its parent may still undo is checked", async (t) => {
+  const records = [
+    { kind: "start", input: {}, rules: 8, has_ended: true },
+    { kind: "step", step: 1, do: "effect", name: "pay" },
+  ].map((record, index) => ({ ...record, number: index + 1, time_ms: 1 }));
+  const run = { ...head, key: "held", phase: "completed", held: true, seed: "s", records };
+  const path = await fileOf(t, [run]);
+  assert.deepEqual(await checkRuns(appOf("pay"), path), []);
+  assert.match((await checkRuns(appOf("charge"), path))[0]!.reason, /is now effect charge/);
+});
+
 test("a run that cannot be checked is listed, and another file is an error", async (t) => {
   const runs = [{ app: "b" }, { type: "Gone" }, {}, { state: { journal: "{" } }];
   const path = await fileOf(t, runs.map((run) => ({ ...head, key: "r", ...run })));

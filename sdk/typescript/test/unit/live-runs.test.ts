@@ -11,6 +11,8 @@ import type { RunTurn } from "#lib/worker/protocol.js";
 import { hash, randomOf } from "#lib/workflow/code.js";
 import { driver } from "#lib/workflow/live/driver.js";
 import { LiveRuns } from "#lib/workflow/live/runs.js";
+import { appWith } from "../stored/programs.js";
+import type { Transcript } from "../stored/record.js";
 import { recorder } from "./turns.js";
 
 const Flow = workflow("Flow", { result: z.unknown() });
@@ -48,16 +50,19 @@ class Owner {
   #append: Append | undefined;
   #records = 0;
 
-  constructor(body: Body) {
-    const app = new App("a").workflow(Flow, body, { cancellation: "stop" });
-    this.#code = app.program().types.get("Flow")!.workflow!;
+  constructor(given: Body | App) {
+    const app = given instanceof App ? given : new App("a").workflow(Flow, given);
+    this.#code = [...app.program().types.values()].find((type) => type.workflow)!.workflow!;
   }
 
   /** Returns the append that finishes it. */
   turn(appends: number, given: Fields[] = [], more: Partial<RunTurn["run"]> = {}) {
     const records = given.map((one) => ({ kind: "", number: ++this.#records, time_ms: 1, ...one }));
     const run = { owner: "o", appends, records, position: "p", seed: "s", version: 2, ...more };
-    const turn = { id: "t", type: "Flow", key: "r", now_ms: this.nowMs, run };
+    return this.take({ id: "t", type: "Flow", key: "r", now_ms: this.nowMs, run });
+  }
+
+  take(turn: RunTurn) {
     this.runs.accept(turn, this.#code, true);
     return this.flush();
   }
@@ -444,6 +449,22 @@ test("a function that undoes a child gets its arguments, with or without options
   }
 });
 
+test("a rejection whose class has moved or was renamed makes the run stuck", async () => {
+  class Declined extends Error {}
+  class Fraud extends Error {}
+  const body = (...rejects: (typeof Fraud)[]): Body => (w) =>
+    w.options({ rejects }).step("charge", () => Promise.reject(new Declined("no")))
+      .catch((error: Error) => error.constructor.name);
+  const history = await new Owner(body(Declined, Fraud)).toEnd();
+  const endWith = async (one: Body) => (await new Owner(one).toEnd(history)).at(-1);
+  assert.equal((await endWith(body(Declined)))?.value, "Declined");
+  for (const [one, now] of [[body(Fraud, Declined), "Fraud"], [body(), "missing"]] as const) {
+    const { phase, error } = (await endWith(one))!;
+    assert.equal(phase, "stuck");
+    assert.ok(String(error).includes(`the class Declined, but rejects[0] is now ${now};`));
+  }
+});
+
 test("a lost attempt counts for the retries of w.step", async () => {
   for (const retries of [0, 1]) {
     const body: Body = async (w) => w.options({ retries }).step("a", () => 1);
@@ -473,6 +494,19 @@ test("a slow replay asks for new turns, and does not begin again", async () => {
     [await owner.turn(0, [START, ...history]), await owner.turn(1), await owner.turn(2)];
   assert.deepEqual(appends, Array(3).fill({ position: "p", records: [], more: true }));
   assert.equal((await owner.turn(3))?.records?.[0]?.value, 60_000);
+});
+
+test("a stored run gets the same records as from the SDK of 0.6.0, under each rule", async () => {
+  const url = new URL("../../../test/stored/runs.json", import.meta.url);
+  const essence = (append?: Append) => append?.records?.map(({ error, ...record }) =>
+    ({ ...record, time_ms: 0, error: String(error).replace(/ \(\S+:\d+\)|\n.*/gs, "") }));
+  for (const { rule, key, exchanges } of JSON.parse(readFileSync(url, "utf8")) as Transcript[]) {
+    const owner = new Owner(appWith({}));
+    for (const { turn, append } of exchanges) {
+      assert.deepEqual(essence(await owner.take(turn)), essence(append), `${key} under ${rule}`);
+    }
+    assert.ok(exchanges.some(({ append }) => append?.records.at(-1)?.kind === "end"), key);
+  }
 });
 
 test("hashes and random numbers are those that released workers have recorded", () => {

@@ -1,11 +1,11 @@
 // What programs for the earlier engine rely on. Both engines run these scenarios.
 
 import assert from "node:assert/strict";
-import { test } from "node:test";
+import { test, type TestContext } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
-  actor, App, attempt, Cancelled, Reject, StepFailed, StepUncertain, workflow, type Status,
-  type WorkflowContext,
+  actor, App, attempt, Reject, RunCancelled, StepFailed, StepTimeout, StepUncertain, workflow,
+  type Status, type WorkflowContext,
 } from "troupe";
 import * as z from "zod";
 
@@ -37,9 +37,18 @@ const scenarios = new Map<string, () => Promise<void>>();
 const scenario = (name: string, body: () => Promise<void>): unknown => scenarios.set(name, body);
 let serve: (app: App) => Promise<Engine>;
 
-export function addScenarios(engine: typeof serve): void {
+/** These have another outcome in a new live run. */
+const ofStoredRuns = new Set<string>();
+const stored = (name: string): string => (ofStoredRuns.add(name), name);
+
+export function addScenarios(engine: typeof serve, asStored?: (t: TestContext) => void): void {
   serve = engine;
-  for (const [name, body] of scenarios) test(name, body);
+  for (const [name, body] of scenarios) {
+    test(name, (t) => {
+      if (ofStoredRuns.has(name)) asStored?.(t);
+      return body();
+    });
+  }
 }
 
 const appOf = (body: Body, version = 1): App => new App("a", { version }).workflow(Flow, body);
@@ -51,6 +60,7 @@ async function started(body: Body): Promise<Engine> {
 }
 
 const once = { retries: 0 };
+const late = (error: unknown) => (error instanceof StepTimeout ? "late" : boom());
 export const boom = (): never => {
   throw new Error("boom");
 };
@@ -113,15 +123,15 @@ scenario("a start is repeatable with its first input only, also after a restart"
 scenario("a wait that times out consumes no signal", async () => {
   const runs = await started(async (w) => {
     const began = +w.now;
-    const first = await w.signal("go").within(HOUR_MS);
+    const first = await w.signal("go").within(HOUR_MS).catch(late);
     const second = await w.signal("go").within(HOUR_MS);
-    return [first ?? null, second, await w.signal("go"), +w.now - began >= HOUR_MS];
+    return [first, second, await w.signal("go"), +w.now - began >= HOUR_MS];
   });
   assert.deepEqual((await runs.status()).waiting_for.map(({ name }) => name), ["go", "deadline"]);
   await runs.passHour();
   await runs.call("go", { text: "a" });
   await runs.call("go", { text: "b" });
-  assert.deepEqual((await runs.status()).result, [null, { text: "a" }, { text: "b" }, true]);
+  assert.deepEqual((await runs.status()).result, ["late", { text: "a" }, { text: "b" }, true]);
   assert.deepEqual((await runs.steps()).steps.map((step) => step.state),
     ["abandoned", "completed", "completed", "abandoned", "completed"]);
   assert.equal((await runs.steps({ from: 2, limit: 2 })).next, 4);
@@ -140,13 +150,14 @@ scenario("a race gives the first arrival, and does not throw its error", async (
   assert.deepEqual([result, queued_signals], [1, 1]);
 });
 
-scenario("a cancellation waits for an effect, and then interrupts one wait", async () => {
+scenario(stored("a cancellation waits for an effect, and then interrupts one wait"), async () => {
   const runs = await started(async (w) => {
     const made = await w.step("reserve", () => (attempt().number > 1 ? "made" : boom()));
     try {
       return await w.signal("go");
     } catch (error) {
-      return [made, error instanceof Cancelled, await w.signal("go")];
+      return [made, error instanceof RunCancelled && error instanceof StepFailed,
+        await w.signal("go")];
     }
   });
   await runs.call("go", { text: "early" });
@@ -154,7 +165,7 @@ scenario("a cancellation waits for an effect, and then interrupts one wait", asy
   assert.deepEqual((await runs.status()).result, ["made", true, { text: "early" }]);
 });
 
-scenario("a cancellation reaches children, also those that start while it is pending", async () => {
+scenario(stored("a cancellation reaches children, also those that start after it"), async () => {
   for (const isPending of [false, true]) {
     const runs = await started(async (w, { n }) => {
       if (n === 1) return w.sleep(HOUR_MS);
@@ -168,7 +179,7 @@ scenario("a cancellation reaches children, also those that start while it is pen
   }
 });
 
-scenario("a child fails its step with its error, or if its key is taken", async () => {
+scenario(stored("a child fails its step with its error, or if its key is taken"), async () => {
   const runs = await started(async (w, { n }) => {
     if (n === 1) throw new StepFailed("sold out");
     const start = () => w.child(Flow, "child", { n: 1 }).then(null, (e: Error) => e.message);
@@ -339,7 +350,7 @@ scenario("an action may change its arguments, and a retry gets them as they were
   assert.deepEqual((await runs.status()).result, ["a", "b"]);
 });
 
-scenario("a called handler's exception fails the run, after its finally block", async () => {
+scenario(stored("a called handler's exception fails the run, after its finally"), async () => {
   const Stock = actor("Stock", { api: { take: {} } });
   for (const cleansUp of [false, true]) {
     const runs = await serve(appOf(async (w) => {
@@ -376,7 +387,7 @@ scenario("a run may have a result of 990,000 bytes", async () => {
 
 scenario("resume leaves a running child and its deadline alone", async () => {
   const runs = await started(async (w, { n }) =>
-    (n === 1 ? w.signal("go") : await w.child(Flow, "child", { n: 1 }).within(HOUR_MS) ?? "late"));
+    (n === 1 ? w.signal("go") : w.child(Flow, "child", { n: 1 }).within(HOUR_MS).catch(late)));
   await runs.drain();
   assert.equal((await runs.call("resume")).reject, undefined);
   assert.equal((await runs.status()).phase, "running");

@@ -183,6 +183,24 @@ test("retryExceptions repeats only an unexpected exception, with a growing pause
   }
 });
 
+test("by default, an exception is retried unless a caller waits", async () => {
+  const Job = actor("Job", { api: { fail: {} }, responses: { done: z.null() } });
+  const fail = () => Promise.reject(new Error("reset"));
+  const items = [
+    item("message", "fail"), item("timer", "fail"), { ...item("response", ""), tag: "done:" },
+    { ...item("call", "fail"), async: true }, item("call", "fail"), item("request", "fail"),
+  ];
+  for (const [retryExceptions, count] of [[undefined, 4], [true, 6], [false, 0]] as const) {
+    const turns = new Turns(new App("a").actor(Job, { fail, done: fail }, { retryExceptions }));
+    for (const [index, one] of items.entries()) {
+      const [plain = {}] = await turns.run("Job", "j", [one]);
+      assert.deepEqual(Object.keys(plain), [index < count ? "retry_ms" : "error"], one.kind);
+      const [named] = await turns.run("Job", "j", [one], { retry_errors: true });
+      assert.match(named?.error ?? "", /^Error: reset/);
+    }
+  }
+});
+
 test("retryExceptions does not repeat a response that its schema rejects", async () => {
   const Job = actor("Job", { responses: { done: z.int() } });
   const turns = new Turns(new App("a").actor(Job, { done() {} }, { retryExceptions: true }));

@@ -214,13 +214,11 @@ test("a version without live runs is logged, and rejects the options that need t
   const only = await FakeNode.start(t);
   only.intercept = (request) => (request.respond({ ...REGISTERED, turns: [] }), true);
   const log: string[] = [];
-  const serve = (cancellation: "stop" | "interrupt", keepRuns = false) => new App("a")
-    .workflow(workflow("Flow", {}), async () => {}, { cancellation })
+  const serve = (keepRuns: boolean) => new App("a").workflow(workflow("Flow", {}), async () => {})
     .start({ endpoints: only.endpoint, logger: recorder(log), keepRuns });
-  await (await serve("interrupt")).stop();
+  await (await serve(false)).stop();
   assert.match(log[0]!, /keeps the earlier workflow engine; raise the version/);
-  await assert.rejects(serve("stop"), /cancellation of Flow needs live runs/);
-  await assert.rejects(serve("interrupt", true), /keepRuns needs live runs/);
+  await assert.rejects(serve(true), /keepRuns needs live runs/);
 });
 
 test("a worker stops with one error if the cluster is older than 0.6.0", async (t) => {
@@ -246,17 +244,16 @@ test("a worker stops with one error if the cluster is older than 0.6.0", async (
   assert.equal(hasRun, false);
 });
 
-test("a full worker checks starts that have rules, and names a missing cancellation", async (t) => {
+test("a full worker checks starts that have rules", async (t) => {
   const one = await node(t);
   const { intercept } = one;
   one.intercept = (request) => (request.url.pathname.endsWith("/turns") ? intercept(request)
     : (request.respond({ ...REGISTERED, live_runs: true }), true));
-  const log: string[] = [];
   const flow = (name: string, to: z.ZodType) => workflow(name, { input: z.object({ to }) });
   const worker = await new App("a").workflow(flow("Mail", z.email()), async () => {})
-    .workflow(flow("Note", z.string()), async () => {}, { cancellation: "interrupt" })
+    .workflow(flow("Note", z.string()), async () => {})
     .actor(actor("Job", { api: { slow: {} } }), { slow: () => new Promise(() => {}) })
-    .start({ endpoints: one.endpoint, logger: recorder(log), graceMs: 0, concurrency: 1 });
+    .start({ endpoints: one.endpoint, logger: recorder([]), graceMs: 0, concurrency: 1 });
   (await one.next()).respond({ turns: [turn("a", "slow")] });
   const poll = await one.next();
   poll.respond({ turns: ["ann", "ann@example.com"]
@@ -265,7 +262,6 @@ test("a full worker checks starts that have rules, and names a missing cancellat
   await worker.stop();
   assert.equal(poll.url.search, "?check=Mail&sdk_level=7");
   assert.match(JSON.stringify(finished), /Mail.start.to.*invalid_argument.*"results":\[\{\}\]/);
-  assert.equal(log.filter((line) => line.includes("one wait of Mail;")).length, 1);
 });
 
 test("users' text cannot forge a log record or control a terminal", async (t) => {

@@ -6,8 +6,9 @@ import { messageOf, Reject, Retry } from "../../errors.js";
 import { parseJson, writeJson } from "../../values/json.js";
 import type { ItemContext } from "../../worker/context.js";
 import { describe, splitDetails } from "../../worker/location.js";
+import { DEADLINE } from "../../workflow/code.js";
 import type { Execution } from "../../workflow/live/execution.js";
-import { describeRequest, type Delivery } from "../../workflow/live/journal.js";
+import { describeRequest, type Delivery, type Request } from "../../workflow/live/journal.js";
 import type { LiveStep } from "../../workflow/live/step.js";
 import type { Observer, Outcome } from "../simulation/probe.js";
 import type { Line } from "../simulation/simulator.js";
@@ -68,8 +69,14 @@ function describeAction(action: SentAction): string {
   return kind === "publish" ? `publishes${argument(event)}` : "destroys itself";
 }
 
+/** The sleep before the undo steps, which the engine ends. */
+function isStopping({ do: kind, name = "" }: Request): boolean {
+  return kind === "sleep" && name !== "" && name !== DEADLINE;
+}
+
 function describeStart({ plan: { request, members } }: LiveStep): string {
   if (request.do === "signal") return `waits for ${request.name}`;
+  if (isStopping(request)) return "waits until its steps and children have stopped";
   if (request.do === "sleep") return `sleeps ${request.check} ms`;
   if (request.do === "effect") return `starts ${request.name}`;
   const { params } = parseJson(`{"":0${members}}`) as { params?: unknown };
@@ -80,9 +87,9 @@ function describeDelivery({ run, steps }: Execution, delivery: Delivery): string
   const { step: number = 0, notice, isVoid, isPeek } = delivery;
   const { request, outcome } = steps[number - 1]?.entry ?? {};
   if (notice?.kind === "cancel") {
-    return run.journal.stops ? "is cancelled" : "throws Cancelled";
+    return run.journal.stops ? "is cancelled" : "throws RunCancelled";
   }
-  if (!request || !outcome || isVoid || isPeek) return undefined;
+  if (!request || !outcome || isVoid || isPeek || isStopping(request)) return undefined;
   if (request.do === "signal") return `gets ${request.name} ${cut(outcome.text)}`;
   if (request.do === "sleep") return request.name ? "reaches its deadline" : "wakes";
   if (outcome.state !== "completed") {

@@ -35,10 +35,16 @@ export function awaitersOf(resolve: (value: never) => void): Promise<Frame[]> {
   });
 }
 
-/** Calls `note` whenever the promise gets a handler: `await` and `then` read its constructor. */
+const notesOf = new WeakMap<Promise<unknown>, (() => void)[]>();
+
+/** Calls `note` when the promise next gets a handler: `await` and `then` read its constructor. */
 export function watchHandlers(promise: Promise<unknown>, note: () => void): void {
+  const known = notesOf.get(promise);
+  if (known) return void known.push(note);
+  const notes = [note];
+  notesOf.set(promise, notes);
   const { constructor } = promise;
   const inherited = Object.getPrototypeOf(promise) as object;
-  const get = (): unknown => (note(), constructor);
+  const get = (): unknown => (notes.splice(0).forEach((one) => one()), constructor);
   Reflect.setPrototypeOf(promise, Object.create(inherited, { constructor: { get } }) as object);
 }

@@ -15,10 +15,12 @@ export interface Job {
   next(): boolean;
 }
 
-/** A step, as `Promise.race` and `Promise.any` see it. */
+/** A step, as `Promise.race`, `Promise.any` and `Promise.all` see it. */
 export abstract class Contender {
   /** Adds to `stops` how to stop waiting. */
   abstract contend(stops: (() => void)[]): Promise<unknown>;
+  /** Likewise. These stops also take back that its value was received. */
+  abstract join(stops: (() => void)[]): Promise<unknown>;
 }
 
 /** After this long, the event loop and the next job get their turn. */
@@ -35,8 +37,8 @@ const hook = createHook({
 });
 
 type Combinator = (this: PromiseConstructor, values: Iterable<unknown>) => Promise<unknown>;
-const combinators = Promise as unknown as Record<"race" | "any", Combinator>;
-let native = { race: combinators.race, any: combinators.any };
+const combinators = Promise as unknown as Record<"race" | "any" | "all", Combinator>;
+let native = { race: combinators.race, any: combinators.any, all: combinators.all };
 
 /** The language tells a loser nothing, so a signal that has lost would still be taken. */
 function stoppingLosers(name: "race" | "any"): Combinator {
@@ -56,11 +58,26 @@ function stoppingLosers(name: "race" | "any"): Combinator {
   };
 }
 
-const replacements = { race: stoppingLosers("race"), any: stoppingLosers("any") };
+/** After a rejection, the other steps would count as received, although nothing sees them. */
+const all: Combinator = function (values) {
+  if (!driver.current?.hasRules8) return native.all.call(this, values);
+  const stops: (() => void)[] = [];
+  function* members(): Iterable<unknown> {
+    for (const value of values) yield value instanceof Contender ? value.join(stops) : value;
+  }
+  const results = native.all.call(this, members());
+  if (stops.length === 0) return results;
+  return results.catch((error: unknown) => {
+    stops.forEach((stop) => stop());
+    throw error;
+  });
+};
+
+const replacements = { race: stoppingLosers("race"), any: stoppingLosers("any"), all };
 
 /** Only slices see these changes. */
 function observe(isOn: boolean): void {
-  if (isOn) native = { race: combinators.race, any: combinators.any };
+  if (isOn) native = { race: combinators.race, any: combinators.any, all: combinators.all };
   Object.assign(combinators, isOn ? replacements : native);
   if (isOn) hook.enable();
   else hook.disable();
@@ -69,7 +86,7 @@ function observe(isOn: boolean): void {
 /** There is one, because all workers of a process share its queue of promise callbacks. */
 class Driver {
   /** What may run in this slice. */
-  current: { readonly races: Races } | undefined;
+  current: { readonly races: Races; readonly hasRules8: boolean } | undefined;
   /** With the function that learns which turn is running. */
   readonly #jobs = new Map<Job, (turnId: string) => void>();
   /** No job sees what another has put into an AsyncLocalStorage. */
@@ -78,6 +95,7 @@ class Driver {
   #job: Job | undefined;
   #blame: ((turnId: string) => void) | undefined;
   #deadline = 0;
+  #isPausing = false;
 
   get isIdle(): boolean {
     return !this.#isStarted;
@@ -90,8 +108,14 @@ class Driver {
     this.#root.runInAsyncScope(() => queueMicrotask(() => process.nextTick(this.#open)));
   }
 
+  /** The event loop gets a turn after this slice, before which Node.js reports its rejections. */
+  pause(): void {
+    this.#isPausing = true;
+  }
+
   readonly #open = (): void => {
     observe(true);
+    this.#isPausing = false;
     this.#deadline = performance.now() + BUSY_MS_MAX;
     this.#proceed();
   };
@@ -101,7 +125,7 @@ class Driver {
 
   readonly #proceed = (): void => {
     this.current = undefined;
-    while (this.#job?.isSimulated || performance.now() < this.#deadline) {
+    while (!this.#isPausing && (this.#job?.isSimulated || performance.now() < this.#deadline)) {
       if (!this.#job) {
         const [first] = this.#jobs;
         if (!first) break;

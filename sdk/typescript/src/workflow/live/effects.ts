@@ -412,7 +412,8 @@ export class Effects {
 
   #reject(step: EffectStep, error: Error, listed: number | undefined): void {
     const { number, outcome, rejection: earlier } = step.entry;
-    const rejection = listed === undefined ? undefined : rejectionOf(error, listed);
+    const { rejects } = step.plan.effect.options;
+    const rejection = listed === undefined ? undefined : rejectionOf(error, listed, rejects);
     if (!outcome && (rejection ?? earlier)) this.#run.journal.fix({ step: number, rejection });
     if (error.cause !== undefined) {
       this.#run.log.warn(

@@ -19,33 +19,40 @@
 // so repeats in a replay. A wait without a result never settles, so dropping an execution runs no
 // `catch` or `finally`. When the function has ended, undoing.ts takes its undo and cleanup steps.
 //
+// A journal keeps the rules with which it began. A new one has *rules 8*, once the cluster is at
+// that feature level. The conditions on `hasRules8`, `isStrict` and `stops` serve the others.
+//
 // An execution with a `finder` is a *replica*, which only replays. Simulations use it.
 
 import { AsyncResource } from "node:async_hooks";
 import type { Actor } from "../../actor.js";
 import {
-  Cancelled, InvalidValue, Reject, RunCancelled, StepFailed, StepUncertain,
+  Interrupted, InvalidValue, Reject, RunCancelled, StepFailed, StepTimeout, StepUncertain,
 } from "../../errors.js";
 import type { Codec } from "../../values/codec.js";
 import { parseJson, shorten } from "../../values/json.js";
 import type { Logger } from "../../worker/context.js";
 import { describe, detailsOf, locationIn, splitDetails } from "../../worker/location.js";
 import { origin, type RunScope } from "../../worker/rejections.js";
-import { DEADLINE, divergence, never, randomOf, resultCodec, type WorkflowCode } from "../code.js";
+import {
+  DEADLINE, divergence, never, randomOf, resultCodec, timeoutOf, type WorkflowCode,
+} from "../code.js";
 import { watchHandlers } from "./awaiters.js";
 import { LiveContext } from "./context.js";
 import { driver } from "./driver.js";
+import { EarlierUndoing } from "./earlier-undoing.js";
 import {
   describeRequest, type Delivery, type Journal, type Notice, type Place,
 } from "./journal.js";
 import { planMessage, planSleep, planStep, type EffectOptions } from "./plans.js";
 import { Races } from "./races.js";
-import { errorOf } from "./rejection.js";
+import { errorOf, mismatchOf } from "./rejection.js";
 import { Failures, hasReached, type Repair } from "./repairs.js";
 import { currentScope } from "./scope.js";
-import { SignalTakers } from "./signal-takers.js";
+import { canTrace, SignalTakers } from "./signal-takers.js";
 import { LiveStep, type Effect, type Plan } from "./step.js";
-import { cancelledEnding, Undoing } from "./undoing.js";
+import { cancelledEnding, reportStep, Undoing } from "./undoing.js";
+import { Unseen } from "./unseen.js";
 import { Waits, type Candidate } from "./waits.js";
 
 export interface Ending {
@@ -95,8 +102,10 @@ function causeOf(error: unknown): unknown {
 function failsRun(error: unknown): error is Error {
   const step = sources.get(error as object);
   if (!step) return error instanceof Reject || error instanceof RunCancelled;
-  if (error instanceof StepUncertain) return step.kind === "effect" && step.undoSteps > 0;
-  const { run, steps } = step.execution;
+  const { run, steps, hasRules8 } = step.execution;
+  if (error instanceof StepUncertain) {
+    return !hasRules8 && step.kind === "effect" && step.undoSteps > 0;
+  }
   // `resume` repeats a call whose handler threw, but only until the next step starts.
   const isRepairable = run.journal.stops && steps.length === step.stepsAtDelivery;
   return !(step.entry?.outcome?.threw && isRepairable);
@@ -123,13 +132,17 @@ export class Execution {
   actions = 0;
   /** The actions that may still need an attempt, by their index. */
   readonly openEffects = new Map<number, Effect>();
-  readonly races = new Races(() => this.steps.length);
+  /** The cancellation has kept a step from starting that would have done something. */
+  hasRefusedStep = false;
+  readonly unseen = new Unseen();
+  readonly races =
+    new Races(() => this.steps.length, (error, promise) => this.unseen.noteError(error, promise));
   readonly #finder: Finder | undefined;
   readonly #waits = new Waits();
   readonly #takers = new SignalTakers(this.races, this.#waits, (what, isLikely) => {
     if (this.#isLogging) this.suspect(what, isLikely);
   });
-  readonly #undoing = new Undoing(this);
+  readonly #undoing: Undoing | EarlierUndoing;
   readonly #failures = new Failures(this.steps);
   readonly #scope: RunScope;
   readonly #recordedSteps: number;
@@ -145,7 +158,7 @@ export class Execution {
   #timeMs: number;
   /** Since the last step or delivery. */
   #timeReads = 0;
-  /** A `resume` has brought a cancellation. */
+  /** Without rules 8: a `resume` has brought a cancellation. */
   #mustUndo = false;
   #hasBegun = false;
   /** None of the function's branches runs any more. */
@@ -154,9 +167,15 @@ export class Execution {
   #hasFailed = false;
   #isLogging = false;
   #isStopping = false;
-  /** Its last step is shielded. */
+  /** A function's result or restart, until it is known where its RunCancelled has ended. */
+  #undecided: Ending | undefined;
+  /** It has called `restart` outside a shield. */
+  #isRestartExposed = false;
+  /** The step whose waits were last examined. */
+  #examined: LiveStep | undefined;
+  /** Without rules 8: its last step is shielded. */
   #isInShield = false;
-  /** The cancellation has refused a step, or cut short a child. */
+  /** Without rules 8: the cancellation has refused a step, or cut short a child. */
   #hasLostWork = false;
   #hasSkipped = false;
   #cancellations = 0;
@@ -168,6 +187,7 @@ export class Execution {
 
   constructor(readonly run: RunView, finder?: Finder) {
     this.#finder = finder;
+    this.#undoing = this.hasRules8 ? new Undoing(this) : new EarlierUndoing(this);
     this.#timeMs = run.journal.startedMs;
     this.#recordedSteps = run.journal.steps.length;
     this.#scope = {
@@ -175,6 +195,10 @@ export class Execution {
       rejected: (reason, promise) => this.#noteRejection(reason, promise),
       noteResource: () => void (this.#resource = new Error()),
     };
+  }
+
+  get hasRules8(): boolean {
+    return this.run.journal.hasRules8;
   }
 
   /** How often it has thrown RunCancelled. */
@@ -200,13 +224,8 @@ export class Execution {
 
   /** The members of its `end` or `restart`, each after a comma. */
   get outcomeMembers(): string {
-    const { isStrict } = this.run.journal;
     const kind = this.ending?.kind;
-    if (kind === "stuck") return "";
-    const hasUndo = isStrict && kind !== "failed" && this.#undoing.hasOwnUndoSteps;
-    const members = hasUndo ? ',"has_undo":true' : "";
-    if (kind !== "restart" && this.#undoing.hasLeftWork) return `${members},"left_work":true`;
-    return this.#undoing.hasUndone ? ',"undone":true' : members;
+    return kind === "stuck" ? "" : this.#undoing.membersOf(kind);
   }
 
   /** Of the next action that the function passes. */
@@ -231,10 +250,16 @@ export class Execution {
     return this.ending !== undefined && this.steps.length < this.#recordedSteps;
   }
 
+  /** No earlier owner has gone beyond this point. */
+  get #mayDecide(): boolean {
+    return !this.run.journal.hasEnded && !this.#finder && this.steps.length >= this.#recordedSteps;
+  }
+
   /** Begins the next slice, or returns false if the execution must wait. */
   next(): boolean {
     if (!this.#hasBegun) return this.#begin();
     this.#abandonLosers();
+    if (this.#undecided && !this.ending) this.#decide(this.#undecided);
     while (!this.ending) {
       if (this.#throwCancellations()) return true;
       if (this.#waits.all.size === 0) this.#undoInstead();
@@ -250,7 +275,7 @@ export class Execution {
     }
     if (this.hasDiverged && this.ending?.kind !== "stuck") this.#stickBehindJournal();
     const hasEnded = this.ending && this.ending.kind !== "stuck";
-    if (hasEnded && !this.#finder) this.#undoing.reportWithdrawn();
+    if (hasEnded && !this.#finder) this.#undoing.report();
     return false;
   }
 
@@ -293,9 +318,28 @@ export class Execution {
     const { journal } = this.run;
     // A child may take long to undo itself.
     if (journal.isStrict && steps.some(({ kind, entry }) => kind === "child" && !entry?.outcome)) {
-      this.stopWaitingForPermits();
+      this.stopEffects();
     }
     if (steps.length > 0 && !this.#finder) journal.beginUndoing(error, [...children]);
+  }
+
+  /** For the steps that a function has given up when it returns or restarts. */
+  stopGivenUp(steps: readonly LiveStep[]): void {
+    for (const step of steps) {
+      this.watch(step);
+      this.giveUp(step);
+    }
+    const children = steps.flatMap(({ kind, entry }) =>
+      (kind === "child" && entry && (!entry.outcome || entry.outcome.held) ? entry.number : []));
+    if (!this.#finder) this.run.journal.giveUp(children);
+  }
+
+  /** Such a branch may have stored the result where the function reads it, so nothing is undone. */
+  reportLateResults(): void {
+    for (const step of this.unseen.takeLateResults()) {
+      reportStep(step, "has completed in a branch that had lost its race, and was not undone; " +
+        "await that branch, or race the step itself");
+    }
   }
 
   /** For a child that has undone itself. An earlier SDK may have recorded its undo step. */
@@ -311,8 +355,7 @@ export class Execution {
   /** Recorded cleanup steps must repeat, so the journal says after which one undoing began. */
   isCancelledByNow(): boolean {
     const { journal } = this.run;
-    const isOpen = !journal.hasEnded && !this.#finder && this.steps.length >= this.#recordedSteps;
-    if (isOpen && journal.isCancelRequested && journal.undoneFrom === undefined) {
+    if (this.#mayDecide && journal.isCancelRequested && journal.undoneFrom === undefined) {
       journal.fix({ undoneFrom: this.steps.length });
     }
     return journal.undoneFrom === this.steps.length;
@@ -327,7 +370,7 @@ export class Execution {
   }
 
   /** No forward step may begin once undoing has. In a strict run, none gets a retry either. */
-  stopWaitingForPermits(): void {
+  stopEffects(): void {
     for (const step of this.steps) {
       if (this.run.journal.isStrict && this.mayAttempt(step)) this.giveUp(step);
       if (!step.entry?.isLimited || !this.mayAttempt(step)) continue;
@@ -394,6 +437,7 @@ export class Execution {
     }
     const step = new LiveStep(this, plan, isShielded);
     step.isCancelled = mayAct;
+    this.hasRefusedStep ||= mayAct && !step.isPassive;
     this.#hasLostWork ||= mayAct && !isDeadline;
     if (mayAct && this.#cancellations > 0) this.#reportSkipped(step);
     return step;
@@ -433,6 +477,9 @@ export class Execution {
     step: LiveStep, kind: "undo" | "cleanup", [first, ...rest]: unknown[], options: EffectOptions,
   ): void {
     if (step.isPassive) throw new TypeError(`${step.label} has nothing to undo`);
+    if (this.hasRules8 && step.kind === "child" && kind === "undo") {
+      throw new TypeError("a child undoes itself; move this undo step into the child");
+    }
     const name = `${kind} ${step.plan.effect?.name ?? step.plan.request.name}`;
     const plan = typeof first !== "function" && typeof rest[0] === "string"
       ? planMessage(this.run.code, "call", first as Actor, rest[0], String(rest[1]), rest[2])
@@ -447,14 +494,32 @@ export class Execution {
     return this.#wait([step], (_, ended) => this.#read(ended), { stops });
   }
 
+  /** Like `resultOf`, but the stops also take back the read. */
+  memberOf(step: LiveStep, stops: (() => void)[]): Promise<unknown> {
+    const read = (_: number, ended: LiveStep): unknown => {
+      const value = this.#read(ended);
+      stops.push(() => ended.reads--);
+      return value;
+    };
+    return this.#wait([step], read, { stops });
+  }
+
+  /** Like `resultOf`, but the function does not give up the step by ending before it. */
+  observe(step: LiveStep): Promise<unknown> {
+    const { isAwaited } = step;
+    const result = this.resultOf(step);
+    step.isAwaited = isAwaited || step.hasThrown;
+    return result;
+  }
+
   race(steps: readonly LiveStep[]): Promise<number> {
-    return this.#wait(steps, (index) => index, { isRace: true });
+    return this.#wait(steps, (index, winner) => ((winner.hasWon = true), index), { isRace: true });
   }
 
   within(step: LiveStep, ms: number): Promise<unknown> {
     const deadline = this.start(planSleep(ms, DEADLINE));
     const read = (index: number, ended: LiveStep): unknown => {
-      if (index > 0) return undefined;
+      if (index > 0) throw timeoutOf(step.label, ms);
       return ended.kind === "effect" ? this.#read(ended) ?? null : this.#read(ended);
     };
     return this.#wait([step, deadline], read).finally(() => this.#abandon(deadline));
@@ -469,13 +534,15 @@ export class Execution {
   restart(input: string): void {
     if (!this.#mayAct()) return;
     this.#passResumePoints();
-    if (this.#isStopping && !currentScope()?.isShielded) this.throwCancelled();
-    else this.#finish({ kind: "restart", text: input });
+    const isExposed = !currentScope()?.isShielded;
+    if (this.#isStopping && isExposed) return this.throwCancelled();
+    this.#isRestartExposed = isExposed;
+    this.#finish({ kind: "restart", text: input });
   }
 
   /** Returns only if it has stopped the function instead. */
   throwCancelled(): void {
-    if (this.#countCancellation()) throw new RunCancelled();
+    if (this.#countCancellation()) throw this.unseen.newCancellation();
   }
 
   /** The decoded result of a delivered step. If the type no longer reads it, the run is stuck. */
@@ -485,11 +552,13 @@ export class Execution {
       if (unreadable) throw new InvalidValue(unreadable);
       return step.plan.decode(text, step.entry?.isHashed ?? false);
     } catch (error) {
-      if (this.#undoInstead()) return never();
-      this.stick(`the result of ${step.label} cannot be read: ` +
-        describe(error, this.run.code.location));
-      return never();
+      return this.#stickAtResult(step, describe(error, this.run.code.location));
     }
+  }
+
+  #stickAtResult({ label }: LiveStep, why: string): Promise<never> {
+    if (!this.#undoInstead()) this.stick(`the result of ${label} cannot be read: ${why}`);
+    return never();
   }
 
   #noteAction(effect: Effect, isUndo: boolean): void {
@@ -512,8 +581,7 @@ export class Execution {
     const { isFresh } = journal;
     this.#hasBegun = true;
     this.#isLogging = !this.#finder && (isFresh || this.#isLastAfterResume());
-    const cancellation = journal.isStrict ? "strict" : code.cancellation; // Its parent may own it.
-    if (isFresh && cancellation && cancellation !== "interrupt") journal.fix({ cancellation });
+    if (isFresh) journal.fix({ cancellation: "strict" });
     let input: unknown;
     try {
       if (journal.input.unreadable) throw new Error(journal.input.unreadable);
@@ -562,6 +630,10 @@ export class Execution {
       const { journal } = this.run;
       const timeReads = this.#timeReads;
       if (timeReads > 0 && !this.#finder) journal.fix({ timeReads });
+      if (error instanceof StepTimeout) {
+        return this.stick(`${error.message}, and nothing has caught that StepTimeout; to undo ` +
+          `the run, catch it and throw a Reject (${this.run.code.location})`, repair);
+      }
       if (!isFromStep(error)) return this.#stickAtBug(error, repair);
       const [, details] = splitDetails(sources.get(error)?.entry?.outcome?.text);
       this.stick(error.message + details, repair);
@@ -579,7 +651,7 @@ export class Execution {
   #passResumePoints(): void {
     for (const point of this.run.journal.resumePoints) {
       if (!this.#hasReached(point)) return;
-      this.#mustUndo ||= point.undoes || (point.stops && !this.#isStopping);
+      this.#mustUndo ||= !this.hasRules8 && (point.undoes || (point.stops && !this.#isStopping));
       if (point.stops) this.#stop();
     }
   }
@@ -624,20 +696,37 @@ export class Execution {
 
   #finish(ending: Ending): void {
     this.#passResumePoints();
+    const { hasRules8, isStrict } = this.run.journal;
     // Only under the rule "stop" may a function answer its cancellation with a result.
-    const isCut = this.#cancellations > 0 ? this.run.journal.isStrict : this.#mustUndo;
+    const isCut = this.#cancellations > 0 && !hasRules8 ? isStrict : this.#mustUndo;
     if (isCut && ending.kind === "completed") return this.#finish(cancelledEnding());
     const [uncaught] = this.#uncaught.values();
     // A failure or cancellation may have kept the function from its `catch`.
     this.#hasFailed = ending.kind === "failed";
-    if (uncaught && !this.#hasFailed) return this.stick(uncaught);
+    if (uncaught && !this.#hasFailed) {
+      return hasRules8 && this.#undoInstead() ? undefined : this.stick(uncaught);
+    }
     this.#takers.noteEnd();
     this.#isOver = true;
     for (const wait of this.#waits.all) this.#waits.remove(wait);
+    if (hasRules8 && this.#cancellations > 0 && !this.#hasFailed) {
+      this.#undecided = ending;
+      return driver.pause();
+    }
     const mustUndo = ending.kind === "failed" ||
       (ending.kind === "completed" && this.#cancellations > 0);
     if (mustUndo) this.#undoing.undo(ending);
     else this.#undoing.cleanUp(ending, this.#isExposed());
+  }
+
+  /** Runtimes differ in what they report of a branch's end, so the journal has the decision. */
+  #decide(ending: Ending): void {
+    const { journal } = this.run;
+    this.#undecided = undefined;
+    const isOpen = this.#mayDecide && !journal.hasUnseenCancellation;
+    if (isOpen && !this.unseen.hasReceivedCancellation) journal.fix({ unseenCancellation: true });
+    if (journal.hasUnseenCancellation) this.#undoing.cleanUp(ending, this.#isExposed());
+    else this.#undoing.undo(cancelledEnding());
   }
 
   /**
@@ -645,7 +734,10 @@ export class Execution {
    * cancelled run" in docs/specification/workflows.md.
    */
   #isExposed(): boolean {
-    const { stops, isStrict, isUndoRequested, undoneFrom } = this.run.journal;
+    const { stops, isStrict, isUndoRequested, isUndoDemanded, undoneFrom } = this.run.journal;
+    if (this.#undoing instanceof Undoing) {
+      return isUndoDemanded || undoneFrom !== undefined || this.#isRestartExposed;
+    }
     // In a replay, a child that was pending at this point may have ended.
     const isDemanded = isStrict && (isUndoRequested || undoneFrom !== undefined);
     return stops && (this.#cancellations > 0 || isDemanded ||
@@ -671,6 +763,7 @@ export class Execution {
   #noteRejection(reason: unknown, promise: Promise<unknown>): void {
     if (this.#finder) return;
     const error = causeOf(reason);
+    this.unseen.noteError(error, promise);
     // The earlier engine had only the other rule, and let a function catch any error later.
     const mayBeCaught = !this.run.journal.stops || isDeclared(error);
     if (isFromStep(error)) {
@@ -717,14 +810,14 @@ export class Execution {
     if (this.#isOver || this.#finder || isUndoRequested) return;
     const isStopping = isCancelRequested && stops;
     const steps = [...faulty].flatMap(({ number }) => this.steps[number - 1] ?? [])
-      .filter(({ entry, deliveredAs, isWithdrawn, isShielded }) =>
-        entry?.outcome?.state === "uncertain" && deliveredAs === 0 && !isWithdrawn &&
-        (isShielded || !isStopping));
+      .filter(({ isTroubled, deliveredAs, isWithdrawn, isShielded }) =>
+        isTroubled && deliveredAs === 0 && !isWithdrawn && (isShielded || !isStopping));
     const [first] = steps;
     if (!first) return;
+    const { threw, text } = first.entry?.outcome ?? {};
     const problem = first.entry?.isUnknown ? "an unknown outcome" : "a bug";
-    const text = `${first.label} has ${problem}: ${first.entry?.outcome?.text}`;
-    this.stick(text, this.#failures.withUnread(steps));
+    this.stick(`${first.label} has ${threw ? "not succeeded" : problem}: ${text}`,
+      this.#failures.withUnread(steps));
   }
 
   #stickBehindJournal(): void {
@@ -753,6 +846,8 @@ export class Execution {
       };
       let first: LiveStep | undefined;
       for (const step of steps) {
+        step.isAwaited = true;
+        this.unseen.noteWait(step);
         if (step.kind === "signal") this.#takers.noteWait(step);
         const hasEnded = (isRace ? step.endedAs : step.deliveredAs) > 0 && !step.isCancelled;
         if (hasEnded && step.endedAs < (first?.endedAs ?? Infinity)) first = step;
@@ -773,17 +868,22 @@ export class Execution {
   #read(step: LiveStep): unknown {
     this.#hasLostWork ||= this.#isStopping && step.kind === "child" && !step.isShielded &&
       (step.entry?.outcome?.order ?? 0) > this.run.journal.cancelOrder;
-    step.isRead = step.entry?.outcome?.state === "completed";
-    if (step.isRead) return this.decode(step);
+    if (step.entry?.outcome?.state === "completed") {
+      step.reads++;
+      return this.decode(step);
+    }
+    const mismatch = mismatchOf(step.entry?.rejection, step.plan.effect?.options.rejects);
+    if (mismatch && step.isRejected) return this.#stickAtResult(step, mismatch);
+    step.isAwaited = step.hasThrown = true;
     const error = this.#errorOf(step);
     sources.set(error, step);
     if (this.#isLogging) this.run.code.probe?.noteFailure(step, error);
     throw this.#failures.noteError(error, step);
   }
 
-  #errorOf({ entry, plan, label, isWithdrawn, failureMessage }: LiveStep): Error {
+  #errorOf({ entry, plan, label, isWithdrawn, isTroubled, failureMessage }: LiveStep): Error {
     const { state, text = "" } = entry?.outcome ?? {};
-    if (state === "failed") {
+    if (state === "failed" && !isTroubled) {
       return errorOf(failureMessage, entry?.rejection, plan.effect?.options.rejects);
     }
     if (state === "abandoned" && isWithdrawn) {
@@ -823,7 +923,7 @@ export class Execution {
   #throwCancellations(): boolean {
     const { cancelled } = this.#waits;
     if (cancelled.size === 0 || this.#inFlight.size > 0 || !this.#countCancellation()) return false;
-    this.#waits.reject(cancelled, () => new RunCancelled());
+    this.#waits.reject(cancelled, () => this.unseen.newCancellation());
     return this.#enterSlice();
   }
 
@@ -845,8 +945,18 @@ export class Execution {
     const { notice, step } = recorded
       ? { notice: recorded.notice, step: this.steps[(recorded.step ?? 0) - 1] }
       : this.#waits.earliest(this.run.journal) ?? {};
+    if (step && !notice) return this.#examineWaits(step);
     if (!notice || !step || this.#takers.takerOf(notice)) return false;
     void this.#takers.choose(notice, step, recorded !== undefined);
+    return true;
+  }
+
+  #examineWaits(step: LiveStep): boolean {
+    if (!this.hasRules8 || !canTrace() || !this.races.lastLoser()) return false;
+    if (step.isPassive || step.plan.isQuery || step === this.#examined) return false;
+    this.#examined = step;
+    void this.#takers.loserOf(step)
+      .then((loser) => loser && this.unseen.noteLateResult(step, loser));
     return true;
   }
 
@@ -863,12 +973,17 @@ export class Execution {
     // Such a failure can still be repaired, or reported as a dead letter. An undo step that makes
     // the run stuck must be read, because a repair voids no peek.
     const isUnread = step && !notice && step.watch !== "read" &&
-      (!step.undoes || step.isRejected) &&
+      (!step.undoes || step.isRejected) && !this.#isHidden(step) &&
       step.entry?.outcome?.state !== "completed" && [...step.waits].every((wait) => wait.isRace);
     const timeMs = Math.max(this.nowMs, chosen.timeMs);
     const isPeek = isUnread || undefined;
     journal.deliver({ timeMs, step: step?.entry?.number, notice, isPeek }, error);
     return true;
+  }
+
+  /** The function must not react to trouble, so a cancellation takes its place. */
+  #isHidden(step: LiveStep): boolean {
+    return this.hasRules8 && this.#isStopping && !this.#isOver && step.isTroubled;
   }
 
   #choose(): Candidate | undefined {
@@ -878,9 +993,10 @@ export class Execution {
     const first = this.#waits.earliest(journal);
     if (first?.notice) first.step = this.#takers.takerOf(first.notice) ?? first.step;
     const cancel = journal.first("cancel");
+    const hasTrouble = journal.hasRules8 && journal.faulty.size > 0; // See `#isHidden`.
     const isDue = cancel && !this.#isOver &&
       (journal.stops || this.#waits.isInterruptible) &&
-      cancel.order < Math.max(this.#lastOrder, first?.order ?? Infinity);
+      (hasTrouble || cancel.order < Math.max(this.#lastOrder, first?.order ?? Infinity));
     if (isDue) return { order: cancel.order, timeMs: cancel.timeMs, notice: cancel };
     const error = first?.step && first.notice && this.#problemOf(first.step, first.notice);
     return error ? { ...first, timeMs: 0, step: undefined, error } : first;
@@ -915,7 +1031,7 @@ export class Execution {
       if (notice?.kind !== "cancel") return false;
       this.#isLogging = isNew && !this.#finder;
       if (this.run.journal.stops) return this.#stop();
-      this.#waits.reject(this.#waits.all, () => new Cancelled());
+      this.#waits.reject(this.#waits.all, () => new Interrupted());
       return this.#enterSlice();
     }
     if (!step) {
@@ -933,7 +1049,7 @@ export class Execution {
       step.stepsAtDelivery = this.steps.length;
       this.#forgetAction(step.plan.effect);
       const isCut = this.#inFlight.delete(step) && (state === "abandoned" || state === "uncertain");
-      if (isCut) this.#waits.cancel(step);
+      if (isCut || this.#isHidden(step)) this.#waits.cancel(step);
     }
     if (step.isCancelled || step.waits.size === 0) return false;
     this.#waits.resolve(step, isPeek);

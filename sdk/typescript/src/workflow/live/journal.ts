@@ -6,8 +6,10 @@ import { messageOf } from "../../errors.js";
 import { shorten, writeJson } from "../../values/json.js";
 import { SDK_LEVEL, type FailureCause, type RunRecord } from "../../worker/protocol.js";
 import { DETACH, UNDO_CHILD, type StepEnd } from "../code.js";
-import type { Cancellation } from "../context.js";
 import type { Rejection } from "./rejection.js";
+
+/** Every new journal is "strict". Stored ones may have an earlier rule. */
+export type Cancellation = "strict" | "stop" | "interrupt";
 
 /** `order` counts up as this owner learns of arrivals. */
 export interface Arrival {
@@ -22,7 +24,7 @@ export interface Stored {
 }
 
 export interface Outcome extends Arrival, Stored, StepEnd {
-  /** The called handler had a bug. */
+  /** It is no rejection: the called handler had a bug, or under rules 8 any other trouble. */
   threw?: boolean;
   /** It was rejected after an attempt with an unknown outcome. */
   mayHaveRun?: boolean;
@@ -85,7 +87,7 @@ export class Entry {
   rejection: Rejection | undefined;
   /** How many earlier steps have its name and arguments. */
   ordinal = 0;
-  /** It was cancelled, and has become a dead letter. */
+  /** The owner has made it a dead letter. */
   isReported = false;
   /** This owner has just started it. */
   isNew = false;
@@ -146,6 +148,7 @@ interface Options {
   skipped?: number;
   child?: number;
   undoneFrom?: number;
+  unseenCancellation?: boolean;
 }
 
 /** How far a function has come. */
@@ -200,11 +203,18 @@ export class Journal {
   input: Stored = { text: "{}" };
   startedMs = 0;
   cancellation: Cancellation = "interrupt";
+  /** It follows the rules of feature level 8. The engine decides that when the journal begins. */
+  hasRules8 = false;
+  /** The function has returned, and each RunCancelled had ended a branch that nothing awaited. */
+  hasUnseenCancellation = false;
   /** No worker has written to it. */
   isFresh = true;
   /** That of the cancellation's arrival, or 0. */
   cancelOrder = 0;
+  /** It was cancelled while it was stuck, or must be undone. */
   isUndoRequested = false;
+  /** Under rules 8: it must be undone even if its function returns. */
+  isUndoDemanded = false;
   /** Before this owner took the run. */
   hasEnded = false;
   /** How many steps had started when a cancellation overtook the function's return. */
@@ -262,11 +272,13 @@ export class Journal {
     if (kind === "step" || kind === "deliver") [this.#resumedMs, this.#timeReads] = [undefined, 0];
     if (kind === "resume") this.#resumedMs = timeMs;
     if (record.undoes) this.isUndoRequested = true;
+    if (record.demanded) this.isUndoDemanded = true;
     switch (kind) {
       case "start":
         this.input = stored(record.input ?? {}, record.unreadable);
         this.startedMs = timeMs;
-        if (record.strict) this.cancellation = "strict";
+        this.hasRules8 = record.rules === 8;
+        if (record.strict || this.hasRules8) this.cancellation = "strict";
         this.hasEnded = record.has_ended ?? false;
         this.bytes += this.input.text.length;
         return undefined;
@@ -362,6 +374,14 @@ export class Journal {
     }
   }
 
+  /** Stops these children, so that they can be undone although the run is not. */
+  giveUp(children: readonly number[]): void {
+    for (let first = 0; first < children.length && !this.hasEnded; first += NAMED_STEPS_MAX) {
+      const steps = children.slice(first, first + NAMED_STEPS_MAX);
+      this.#write(JSON.stringify({ kind: "give_up", steps }));
+    }
+  }
+
   storeProgress(text: string | undefined): void {
     if (text !== this.#progress) this.#write(`{"kind":"progress","value":${text}}`);
     this.#progress = text;
@@ -428,6 +448,7 @@ export class Journal {
     const options = JSON.parse(json) as Options;
     const { cancellation, record, text, rejection, step = 0, bug, resumed, timeReads } = options;
     this.undoneFrom ??= options.undoneFrom;
+    this.hasUnseenCancellation ||= options.unseenCancellation ?? false;
     const faulty = this.steps[(options.faulty ?? options.unknown ?? 0) - 1];
     if (faulty) this.#addFaulty(faulty, options.unknown !== undefined);
     if (options.child) this.skipped.add(`${options.skipped} ${options.child}`);
@@ -456,8 +477,9 @@ export class Journal {
     const entry = this.steps[step - 1];
     this.deliveries.push(delivery);
     if (entry && !isPeek) entry.delivery = delivery;
-    // Only a dead letter peeks at a completed step, and the function has not seen that.
-    if (isPeek && entry?.outcome?.state === "completed") entry.isReported = delivery.isVoid = true;
+    // Only a dead letter peeks at a completed or delivered step, and no function has seen that.
+    const isKnown = entry?.outcome?.state === "completed" || (this.hasRules8 && entry?.delivery);
+    if (isPeek && entry && isKnown) entry.isReported = delivery.isVoid = true;
     if (notice) notice.isDelivered = true;
     if (entry && notice) entry.outcome = { ...notice, state: "completed" };
   }
@@ -482,7 +504,8 @@ export class Journal {
       const order = ++this.#arrivals;
       entry.outcome = { ...value, state, order, timeMs, threw, mayHaveRun, undone, held, leftWork };
       const isUnknownCall = entry.request.do === "call" && state === "uncertain";
-      if (this.isStrict && isUnknownCall) this.#addFaulty(entry, true);
+      const isTrouble = this.hasRules8 && threw === true;
+      if (isTrouble || (this.isStrict && isUnknownCall)) this.#addFaulty(entry, true);
       this.bytes += value.text.length;
     } else if (kind === "attempt") {
       entry.countAttempt(timeMs);

@@ -124,13 +124,14 @@ export function argumentsOf({ args = "[]" }: Effect): unknown[] {
 export function planMessage(
   code: WorkflowCode, kind: "call" | "send", to: Actor, key: string, name: string, value: unknown,
 ): Plan {
-  const { params, result } = kind === "call"
+  const { params, result, kind: section } = kind === "call"
     ? to.message(name, "api", "internal", "queries") : to.message(name, "api", "internal");
   checkReceiver(code.types, to, key);
   const text = params.encode(value ?? {});
   return {
     request: { do: kind, name, type: to.name, key, check: hash(params.essence(text)) },
     members: `,"params":${text}`,
+    isQuery: section === "queries",
     decode: (recorded) => (recorded.includes('"undone":true')
       ? to.decodeResult(name, parseJson(recorded), (json) => result.decodeStrictly(writeJson(json)))
       : result.decodeStrictly(recorded)),

@@ -1,7 +1,7 @@
 // The promises that one execution has passed to `Promise.race` or `Promise.any`. An async function
 // with a unique name awaits each, so the awaiters of a wait show which of them it leads to.
 
-import type { Frame } from "./awaiters.js";
+import { type Frame, watchHandlers } from "./awaiters.js";
 
 export interface Entrant {
   readonly promise: Promise<unknown>;
@@ -12,7 +12,11 @@ export interface Entrant {
   stepsAtLoss: number;
   /** It has ended with a value, and so did not run only for its side effects. */
   hasValue: boolean;
+  /** It has ended during a race, or something other than a race has awaited it. */
+  isSeen: boolean;
 }
+
+type NoteError = (error: unknown, promise: Promise<unknown>) => void;
 
 export class Races {
   /** Both have only pending promises. */
@@ -21,10 +25,13 @@ export class Races {
   /** In the order in which their races ended. Some have since settled, or entered another race. */
   readonly #losers: Entrant[] = [];
   readonly #countSteps: () => number;
+  readonly #noteError: NoteError;
   #entrants = 0;
 
-  constructor(countSteps: () => number) {
+  /** `noteError` gets the errors of losers. */
+  constructor(countSteps: () => number, noteError: NoteError) {
     this.#countSteps = countSteps;
+    this.#noteError = noteError;
   }
 
   get pending(): number {
@@ -40,8 +47,7 @@ export class Races {
 
   /** Delays any value equally, so the winner stays the same. `stops` run after the race. */
   enter(value: unknown, stops: (() => void)[]): Promise<unknown> {
-    const promise = Promise.resolve(value);
-    const entrant = this.#byPromise.get(promise) ?? this.#add(promise);
+    const entrant = this.#byPromise.get(value) ?? this.#add(Promise.resolve(value));
     entrant.openRaces++;
     stops.push(() => {
       entrant.openRaces--;
@@ -65,14 +71,20 @@ export class Races {
       let value: unknown;
       try {
         return (value = await promise);
+      } catch (error) {
+        if (entrant.openRaces === 0 && !entrant.isSeen) this.#noteError(error, promise);
+        throw error;
       } finally {
+        entrant.isSeen ||= entrant.openRaces > 0;
         entrant.hasValue = value !== undefined;
         this.#byName.delete(name);
         this.#byPromise.delete(promise);
       }
     };
     Object.defineProperty(follow, "name", { value: name });
-    const entrant = { promise, proxy: follow(), openRaces: 0, stepsAtLoss: 0, hasValue: false };
+    const entrant: Entrant =
+      { promise, proxy: follow(), openRaces: 0, stepsAtLoss: 0, hasValue: false, isSeen: false };
+    watchHandlers(promise, () => (entrant.isSeen = true));
     this.#byName.set(name, entrant);
     this.#byPromise.set(promise, entrant);
     return entrant;

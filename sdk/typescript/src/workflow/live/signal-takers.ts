@@ -13,7 +13,7 @@ import type { Waits } from "./waits.js";
 
 /** The function may await a loser again, so this many are examined again for each signal. */
 const RECENT_MAX = 4;
-const canTrace = (): boolean => !process.versions.bun;
+export const canTrace = (): boolean => !process.versions.bun;
 
 type Report = (what: string, isLikely: boolean) => void;
 
@@ -46,7 +46,7 @@ export class SignalTakers {
 
   /** Takes one slice. `first` is the recorded step, or else the one that is next in line. */
   async choose(signal: Notice, first: LiveStep, isRecorded: boolean): Promise<void> {
-    const entrant = await this.#loserOf(first);
+    const entrant = await this.loserOf(first);
     const hasRivals = this.#waits.takers(first.plan.request.name).all.size > 1;
     if (!canTrace() && hasRivals && this.#races.lastLoser() && !isRecorded && !this.#hasWarned) {
       this.#hasWarned = true;
@@ -95,7 +95,7 @@ export class SignalTakers {
     const recent = this.#recent.get(name) ?? [];
     this.#recent.set(name, recent);
     const mayTake = async (step: LiveStep): Promise<boolean> =>
-      all.has(step) && (step.entry?.number ?? 0) > stepsAtLoss && !await this.#loserOf(step);
+      all.has(step) && (step.entry?.number ?? 0) > stepsAtLoss && !await this.loserOf(step);
     for (const step of recent) if (await mayTake(step)) return [step];
     for (const step of eligible) {
       if (await mayTake(step)) return [step];
@@ -106,7 +106,7 @@ export class SignalTakers {
   }
 
   /** Undefined unless all waits for the step lead only to races that have ended. */
-  async #loserOf({ waits, entry }: LiveStep): Promise<Entrant | undefined> {
+  async loserOf({ waits, entry }: LiveStep): Promise<Entrant | undefined> {
     if (!canTrace()) {
       const last = this.#races.lastLoser();
       return last && (entry?.number ?? 0) <= last.stepsAtLoss ? last : undefined;

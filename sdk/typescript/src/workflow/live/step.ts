@@ -4,6 +4,7 @@ import type { AsyncResource } from "node:async_hooks";
 import { withoutDetails } from "../../worker/location.js";
 import { RUN_RESULT } from "../code.js";
 import type { Step, StepOptions } from "../context.js";
+import { watchHandlers } from "./awaiters.js";
 import { Contender } from "./driver.js";
 import type { Execution } from "./execution.js";
 import { describeRequest, type Entry, type Request } from "./journal.js";
@@ -32,6 +33,7 @@ export interface Plan {
   /** `isHashed` is that of the step's record. */
   readonly decode: (text: string, isHashed: boolean) => unknown;
   readonly effect?: Effect;
+  readonly isQuery?: boolean;
 }
 
 /** A step that has an effect and a record. */
@@ -49,11 +51,17 @@ export class LiveStep extends Contender implements Step<unknown> {
   stepsAtDelivery = 0;
   /** The engine waits for it, even if the function does not. A peek leaves a failure unread. */
   watch: "read" | "peek" | undefined;
-  /** A wait has returned its value. */
-  isRead = false;
+  /** A wait has included it. */
+  isAwaited = false;
+  /** How many waits have given its value to the function. */
+  reads = 0;
+  /** A wait has thrown its error. */
+  hasThrown = false;
+  /** `w.race` has returned its index. */
+  hasWon = false;
   /** Awaiting it throws RunCancelled. */
   isCancelled = false;
-  /** The function has called its `cancel`. */
+  /** The function has called its `cancel`, or has ended and given it up. */
   isWithdrawn = false;
   /** An effect that gets no further attempt. */
   isGivenUp = false;
@@ -86,6 +94,10 @@ export class LiveStep extends Contender implements Step<unknown> {
     return `step ${this.entry?.number} (${describeRequest(this.plan.request)})`;
   }
 
+  get isRead(): boolean {
+    return this.reads > 0;
+  }
+
   /** It only waits, so nothing is left behind if it is abandoned. */
   get isPassive(): boolean {
     const { do: kind, name } = this.plan.request;
@@ -95,6 +107,13 @@ export class LiveStep extends Contender implements Step<unknown> {
   /** It has failed, and not because of a handler's bug. */
   get isRejected(): boolean {
     return this.entry?.outcome?.state === "failed" && !this.entry.outcome.threw;
+  }
+
+  /** It has ended in a way that needs an operator. */
+  get isTroubled(): boolean {
+    const { entry, execution } = this;
+    if (!entry?.outcome || !execution.run.journal.faulty.has(entry)) return false;
+    return entry.outcome.state === "uncertain" || entry.outcome.threw === true;
   }
 
   /** Of a step that has failed, without what only operators see. */
@@ -107,8 +126,17 @@ export class LiveStep extends Contender implements Step<unknown> {
     return this.execution.resultOf(this).then(resolved, rejected);
   }
 
+  /** It waits for the step only if its own promise is awaited, unlike in `void step.catch(log)`. */
   catch<B>(rejected?: Settled<B>): Promise<unknown> {
-    return this.execution.resultOf(this).catch(rejected);
+    const { execution } = this;
+    if (!execution.hasRules8 || !rejected) return execution.resultOf(this).catch(rejected);
+    let isAwaited = false;
+    const caught: Promise<unknown> = execution.observe(this).catch((error: unknown) => {
+      if (!isAwaited) execution.unseen.noteError(error, caught);
+      return rejected(error);
+    });
+    watchHandlers(caught, () => (isAwaited = this.isAwaited = true));
+    return caught;
   }
 
   finally(settled?: (() => void) | null): Promise<unknown> {
@@ -141,5 +169,9 @@ export class LiveStep extends Contender implements Step<unknown> {
 
   contend(stops: (() => void)[]): Promise<unknown> {
     return this.execution.resultOf(this, stops);
+  }
+
+  join(stops: (() => void)[]): Promise<unknown> {
+    return this.execution.memberOf(this, stops);
   }
 }

@@ -1,5 +1,6 @@
-// Takes the undo and cleanup steps of one execution after its function has ended, one at a time,
-// and reports the cancelled steps that have none.
+// Ends one execution after its function has ended. It stops the work that must not go on, waits for
+// it, and then takes the undo and cleanup steps one at a time, in reverse order. Work that nothing
+// undoes becomes a dead letter.
 
 import { RunCancelled } from "../../errors.js";
 import { shorten } from "../../values/json.js";
@@ -9,10 +10,10 @@ import { planSleep, planUndoOfChild } from "./plans.js";
 import { repairOf } from "./repairs.js";
 import type { LiveStep, Plan } from "./step.js";
 
-/** The engine ends this sleep once nothing runs in the held children. */
-const CHILDREN_WAIT = "children";
+/** The engine ends this sleep once nothing runs that the undo steps could overtake. */
+const STOPPING = "stopping";
 
-interface Undo {
+export interface Undo {
   undone: LiveStep;
   index: number;
   /** Absent for the undo steps inside an owned child. */
@@ -20,28 +21,16 @@ interface Undo {
   isCleanup: boolean;
 }
 
-function runsAfterSuccess({ undone, isCleanup }: Undo): boolean {
-  return isCleanup || (undone.isWithdrawn && !undone.isRead);
-}
-
 /** Also while the step is pending. */
-function mayNeedUndo({ entry }: LiveStep): boolean {
+export function mayNeedUndo({ entry }: LiveStep): boolean {
   const { state, mayHaveRun = false } = entry?.outcome ?? {};
   return state === "failed" ? mayHaveRun : state !== "abandoned";
 }
 
-/** Whether an owned child is pending or held, or the cancellation may have failed it. */
-function isAtStake({ entry, execution }: LiveStep): boolean {
-  if (!entry?.outcome || entry.outcome.held) return true;
-  const { isCancelRequested, cancelOrder } = execution.run.journal;
-  return entry.outcome.state !== "completed" && isCancelRequested &&
-    entry.outcome.order > cancelOrder;
-}
-
 /** If no undo step begins, `retry` must also repeat the effects that are stopped for undoing. */
-function withDropped(ending: Ending, undos: readonly Undo[]): Ending {
+export function withDropped(ending: Ending, stopped: readonly LiveStep[]): Ending {
   if (!ending.repair?.steps.length) return ending;
-  const dropped = undos.flatMap(({ undone: { kind, entry, isWithdrawn } }) =>
+  const dropped = stopped.flatMap(({ kind, entry, isWithdrawn }) =>
     (kind === "effect" && entry?.attempts === 0 && !isWithdrawn ? entry.number : []));
   const steps = [...new Set([...ending.repair.steps, ...dropped])].slice(0, NAMED_STEPS_MAX);
   return { ...ending, repair: { ...ending.repair, steps } };
@@ -51,59 +40,61 @@ export function cancelledEnding(): Ending {
   return { kind: "failed", text: new RunCancelled().message };
 }
 
+/** Makes a step that has ended a dead letter, unless it is one. */
+export function reportStep({ entry, label, execution }: LiveStep, what: string): void {
+  if (!entry || entry.isReported) return;
+  const { run, nowMs } = execution;
+  const text = shorten(`${label} ${what}`);
+  run.log.warn(`troupe: ${run.label}: ${text}`);
+  run.journal.deliver({ timeMs: nowMs, step: entry.number, isPeek: true }, text);
+}
+
+/** The function has waited for the step or cancelled it, and does not know what it has done. */
+function isGivenUp(step: LiveStep): boolean {
+  if (step.isPassive || !(step.isAwaited || step.isWithdrawn) || step.isRead) return false;
+  return step.hasThrown ? mayNeedUndo(step) : !step.hasWon;
+}
+
+/** For a step that has ended. The engine makes the run stuck if a child has left work. */
+function isNeeded({ plan, undone }: Undo): boolean {
+  const { held = false, leftWork = false } = undone.entry?.outcome ?? {};
+  return plan ? mayNeedUndo(undone) : held || leftWork;
+}
+
 export class Undoing {
-  /** An undo or cleanup step has started. */
+  /** A step has started after the function's end. */
   hasBegun = false;
-  /** The steps that the function has cancelled, until they need no report. */
+  /** The steps that the function has cancelled or given up, until they need no report. */
   readonly withdrawn = new Set<LiveStep>();
   readonly #execution: Execution;
   /** Those that have not started. */
   readonly #registered = new Set<Undo>();
   /** Those of them that the ending calls for. The last is next. */
   #due: Undo[] = [];
+  /** The steps that must all end before the next one starts. */
+  #unfinished: LiveStep[] = [];
   #ending: Ending | undefined;
   #isFailing = false;
   /** A cancellation would still turn its cleaning up into undoing. */
   #isExposed = false;
-  #hasStoppedPermits = false;
+  #hasStopped = false;
   #current: LiveStep | undefined;
-  /** The held children that it has asked to undo themselves, with the steps that ask. */
-  readonly #asked = new Map<LiveStep, LiveStep>();
-  /** The owned children that must end first, so that a shielded one cannot ship after a refund. */
-  #unfinished: LiveStep[] = [];
-  /** The children that were not fully undone. */
-  readonly #left = new Set<LiveStep>();
-  #hasAwaitedHeld = false;
   #hasUndone = false;
-  #isRejected = false;
+  #hasReportedUncertain = false;
 
   constructor(execution: Execution) {
     this.#execution = execution;
   }
 
-  /** Whether a failure would take a step that a success would not. */
-  get hasUndoSteps(): boolean {
-    return [...this.#registered]
-      .some((undo) => (undo.plan ? !runsAfterSuccess(undo) : isAtStake(undo.undone)));
+  /** The members of the run's `end` or `restart`, each after a comma. */
+  membersOf(kind: Ending["kind"] | undefined): string {
+    if (kind === "failed") return this.#hasUndone ? ',"undone":true' : "";
+    const hasUndo = [...this.#registered]
+      .some((undo) => undo.plan && !undo.isCleanup && isNeeded(undo));
+    return (hasUndo ? ',"has_undo":true' : "") +
+      (this.#execution.hasRefusedStep ? ',"refused":true' : "");
   }
 
-  get hasOwnUndoSteps(): boolean {
-    return [...this.#registered]
-      .some((undo) => undo.plan && !runsAfterSuccess(undo) && mayNeedUndo(undo.undone));
-  }
-
-  /** Whether it or a child has taken an undo step. */
-  get hasUndone(): boolean {
-    return this.#hasUndone;
-  }
-
-  /** Whether an undo step was rejected, or a child was not fully undone. */
-  get hasLeftWork(): boolean {
-    return this.#isRejected || this.#left.size > 0 ||
-      [...this.#registered].some(({ plan, undone }) => !plan && undone.entry?.outcome?.leftWork);
-  }
-
-  /** For a child of a strict run. */
   own(child: LiveStep): void {
     this.#registered.add({ undone: child, index: 0, isCleanup: false });
   }
@@ -112,24 +103,33 @@ export class Undoing {
     this.#registered.add({ undone, index: undone.undoSteps++, plan, isCleanup });
   }
 
-  /** Here and below, `ending` is that of the function. */
+  /** For a function that has failed, or must be undone. */
   undo(ending: Ending): void {
+    const execution = this.#execution;
     this.#isFailing = true;
-    this.#isExposed = false;
+    this.#isExposed = this.#hasStopped = false;
     this.#due = [...this.#registered];
-    this.#ending = withDropped(ending, this.#due);
-    this.#unfinished = this.#due.flatMap(({ plan, undone }) => (plan ? [] : undone));
-    const { text } = ending.kind === "failed" ? ending : cancelledEnding();
-    this.#execution.beginUndoing(this.#due.map(({ undone }) => undone), text);
+    this.#unfinished = this.#due.map(({ undone }) => undone);
+    this.#ending = withDropped(ending, execution.steps.filter(({ deliveredAs }) => !deliveredAs));
+    execution.beginUndoing(this.#unfinished, ending.text);
+    const mustWait = this.#unfinished.some(({ kind, entry }) =>
+      !entry?.outcome && (kind !== "effect" || entry?.attempts !== 0));
+    if (mustWait) execution.stopEffects();
   }
 
+  /** For a function that has returned or restarted. */
   cleanUp(ending: Ending, isExposed: boolean): void {
+    const execution = this.#execution;
     this.#ending = ending;
     this.#isExposed = isExposed;
-    this.#due = [...this.#registered].filter(runsAfterSuccess);
-    for (const { undone } of this.#due) {
-      this.#execution.watch(undone, undone.isWithdrawn ? "read" : "peek");
+    this.#unfinished = execution.steps.filter(isGivenUp);
+    for (const step of this.#unfinished) {
+      step.isWithdrawn = true;
+      this.withdrawn.add(step);
     }
+    execution.stopGivenUp(this.#unfinished);
+    this.#due = [...this.#registered].filter((undo) => undo.isCleanup || isGivenUp(undo.undone));
+    for (const { undone } of this.#due) execution.watch(undone, "peek");
   }
 
   /** Returns the run's ending once there is nothing left to wait for. */
@@ -143,102 +143,79 @@ export class Undoing {
         if (this.#unfinished.at(-1)?.watch) return undefined;
         this.#unfinished.pop();
       }
-      if (this.#isFailing && this.#awaitsHeldChildren()) continue;
-      const next = this.#due.at(-1);
-      if (!next && this.#turnsToUndoing()) continue;
-      if (!next) return this.#finalEnding();
-      if (next.undone.watch) return undefined;
-      if (this.#isFailing && this.#asksChild(next.undone)) continue;
-      this.#due.pop();
-      const isUndone = this.#isFailing && this.#noteReports(next.undone);
-      if (!next.plan || !mayNeedUndo(next.undone)) continue;
-      if (!next.isCleanup && (isUndone || this.#execution.skipsUndo(next.undone))) continue;
-      if (this.#turnsToUndoing()) continue;
-      // The undo action gets this result, so it must be readable.
-      if (next.undone.entry?.outcome?.state === "completed") this.#execution.decode(next.undone);
-      if (this.#execution.ending) return this.#execution.ending;
-      this.#registered.delete(next);
-      this.#hasUndone ||= this.#isFailing && !next.isCleanup;
-      this.#start(next.plan).undoes = { step: next.undone, index: next.index };
+      if (this.#isExposed && this.#execution.isCancelledByNow()) {
+        this.undo(cancelledEnding());
+      } else if (!this.#hasStopped) {
+        this.#hasStopped = true;
+        const due = this.#due.filter(({ plan }) => this.#isFailing || !plan);
+        if (due.some(isNeeded)) this.#start(planSleep(0, STOPPING));
+      } else {
+        const next = this.#due.at(-1);
+        if (!next) return this.#ending;
+        if (next.undone.watch) return undefined;
+        this.#due.pop();
+        this.#take(next);
+        if (this.#execution.ending) return this.#execution.ending;
+      }
     }
   }
 
-  /** After the run's end. The engine itself reports an unread step that has not completed. */
-  reportWithdrawn(): void {
-    const { run, run: { journal } } = this.#execution;
+  /** After the run's end. The engine itself reports a failure that was never delivered. */
+  report(): void {
     for (const step of this.withdrawn) {
-      const { entry, isRead, undoSteps, label } = step;
-      if (!entry?.outcome) continue;
+      const { state, held } = step.entry?.outcome ?? {};
+      if (!state) continue;
       this.withdrawn.delete(step);
-      if (isRead || undoSteps > 0 || entry.outcome.state !== "completed") continue;
-      if (entry.isReported) continue;
-      const text = shorten(`${label} was cancelled but has completed, and has no undo step`);
-      run.log.warn(`troupe: ${run.label}: ${text}`);
-      journal.deliver({ timeMs: this.#execution.nowMs, step: entry.number, isPeek: true }, text);
+      if (!isGivenUp(step) || step.undoSteps > 0 || held || step.plan.isQuery) continue;
+      if (state === "completed") {
+        reportStep(step, "was cancelled but has completed, and has no undo step");
+      } else {
+        this.#reportIfUncertain(step);
+      }
+    }
+    if (!this.#isFailing) return this.#execution.reportLateResults();
+    if (!this.#hasUndone || this.#hasReportedUncertain) return;
+    this.#hasReportedUncertain = true;
+    for (const step of this.#execution.steps) {
+      if (step.undoSteps === 0 && !step.hasThrown) this.#reportIfUncertain(step);
     }
   }
 
-  /** Returns whether the step is a held child that had steps to undo. */
-  #noteReports(step: LiveStep): boolean {
-    const asking = this.#asked.get(step);
-    const [result, answer] = [step.entry?.outcome, asking?.entry?.outcome];
-    if (result?.leftWork || (answer?.leftWork && !asking?.isRejected)) this.#left.add(step);
-    this.#hasUndone ||= Boolean(result?.undone || answer?.undone);
-    return Boolean(asking?.isRejected || answer?.undone || answer?.leftWork);
+  #reportIfUncertain(step: LiveStep): void {
+    if (step.entry?.outcome?.state !== "uncertain" || step.deliveredAs === 0) return;
+    if (!step.plan.isQuery) reportStep(step, "may have taken effect, and has no undo step");
   }
 
-  #finalEnding(): Ending | undefined {
-    if (!this.#ending || !this.#execution.run.journal.isStrict) return this.#ending;
-    const notes = [...this.#left].map(({ label }) => `; ${label} was not fully undone`);
-    return { ...this.#ending, text: this.#ending.text + notes.join("") };
-  }
-
-  #turnsToUndoing(): boolean {
-    const isCancelled = this.#isExposed && this.#execution.isCancelledByNow();
-    if (isCancelled) this.undo(cancelledEnding());
-    return isCancelled;
-  }
-
-  /** Returns whether it has started the step that waits for what they have left running. */
-  #awaitsHeldChildren(): boolean {
-    if (this.#hasAwaitedHeld) return false;
-    this.#hasAwaitedHeld = true;
-    if (!this.#due.some(({ undone }) => undone.entry?.outcome?.held)) return false;
-    this.#start(planSleep(0, CHILDREN_WAIT));
-    return true;
-  }
-
-  /** Returns whether it has started the step that undoes a held child. */
-  #asksChild(child: LiveStep): boolean {
-    if (!child.entry?.outcome?.held || this.#asked.has(child)) return false;
-    this.#asked.set(child, this.#start(planUndoOfChild(child.entry)));
-    return true;
+  #take(undo: Undo): void {
+    const { undone, undone: { entry }, index, plan, isCleanup } = undo;
+    this.#registered.delete(undo);
+    if (!plan) {
+      this.#hasUndone ||= this.#isFailing && entry?.outcome?.undone === true;
+      if (entry?.outcome?.held) this.#start(planUndoOfChild(entry));
+    } else if (mayNeedUndo(undone)) {
+      // The undo action gets this result, so it must be readable.
+      if (entry?.outcome?.state === "completed") this.#execution.decode(undone);
+      if (this.#execution.ending) return;
+      this.#hasUndone ||= this.#isFailing && !isCleanup;
+      this.#start(plan).undoes = { step: undone, index };
+    }
   }
 
   /** No forward step of a failing run may begin from now on, not even through `retry`. */
   #start(plan: Plan): LiveStep {
     if (!this.hasBegun) this.#ending &&= { ...this.#ending, repair: undefined };
-    if (this.#isFailing && !this.#hasStoppedPermits) this.#execution.stopWaitingForPermits();
+    if (this.#isFailing && plan.request.do === "sleep") this.#execution.stopEffects();
     this.hasBegun = true;
-    this.#hasStoppedPermits = this.#isFailing;
     this.#current = this.#execution.record(plan, true);
-    this.#execution.watch(this.#current, this.#isFailing ? "read" : "peek");
+    this.#execution.watch(this.#current);
     return this.#current;
   }
 
   #settle(step: LiveStep): void {
-    const { entry, label } = step;
-    const repair = repairOf([step]);
-    const { state, text, threw } = entry?.outcome ?? {};
+    const { state, text, undone = false } = step.entry?.outcome ?? {};
+    this.#hasUndone ||= this.#isFailing && undone;
     if (state === "completed") return;
-    if (!step.isRejected) {
-      const what = threw ? "failed" : "has an unknown outcome";
-      this.#ending = { kind: "stuck", text: `${label} ${what}: ${text}`, repair };
-    } else if (this.#isFailing) {
-      this.#isRejected = true;
-      const before = this.#ending?.kind === "failed" ? this.#ending.text : "the run was cancelled";
-      const both = `${before}; ${label} failed: ${step.failureMessage}`;
-      this.#ending = { kind: "failed", text: both, repair };
-    }
+    const repair = repairOf([step]);
+    this.#ending = { kind: "stuck", text: `${step.label} has not succeeded: ${text}`, repair };
   }
 }

@@ -113,7 +113,7 @@ export class Waits {
     const outcome = step.entry?.outcome;
     // A replay follows the recorded deliveries.
     if (!outcome || step.entry?.delivery || !this.#isWanted(step)) return;
-    if (outcome.state === "abandoned" && step.kind !== "effect") return;
+    if (outcome.state === "abandoned" && step.isPassive) return;
     this.#arrivals.push({ order: outcome.order, timeMs: outcome.timeMs, step });
   }
 

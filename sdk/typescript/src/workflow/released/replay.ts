@@ -6,7 +6,7 @@
 // sees a suspension.
 
 import type { Actor } from "../../actor.js";
-import { Cancelled, Reject, StepFailed, StepUncertain } from "../../errors.js";
+import { Interrupted, Reject, StepFailed, StepUncertain } from "../../errors.js";
 import type { Codec } from "../../values/codec.js";
 import { isPlainObject, parseJson } from "../../values/json.js";
 import { readUntyped, writeExactly } from "../../values/tagged.js";
@@ -14,7 +14,8 @@ import { checkKey, checkReceiver, milliseconds } from "../../worker/context.js";
 import { describe } from "../../worker/location.js";
 import type { Workflow } from "../../workflow.js";
 import {
-  DEADLINE, divergence, DUE_MS_MAX, needsLiveRuns, never, randomOf, resultCodec, type WorkflowCode,
+  DEADLINE, divergence, DUE_MS_MAX, needsLiveRuns, never, randomOf, resultCodec, timeoutOf,
+  type WorkflowCode,
 } from "../code.js";
 import type { Step, StepOptions } from "../context.js";
 import { checkEffect, type EffectOptions } from "../live/plans.js";
@@ -127,7 +128,7 @@ class ReplayedStep implements Step<unknown> {
     const deadline = this.replay.sleep(ms, DEADLINE);
     const winner = await this.replay.wait([this, deadline], true)
       .finally(() => this.replay.abandon(deadline));
-    if (winner > 0) return undefined;
+    if (winner > 0) throw timeoutOf(this.label, ms);
     return this.record.kind === "effect" ? this.then((value) => value ?? null) : this;
   }
 
@@ -323,7 +324,7 @@ export class Replay {
         cancellation.order < Math.max(this.#lastOrder, first?.arrival.order ?? Infinity)) {
       this.stepsBeforeCancelled = this.steps.length;
       this.#consume(cancellation);
-      for (const wait of this.#waits.splice(0)) wait.reject(new Cancelled());
+      for (const wait of this.#waits.splice(0)) wait.reject(new Interrupted());
       return true;
     }
     if (!first) return false;

@@ -21,4 +21,4 @@ const charge = (invoice: string, cents: number) => gateway.charge(invoice, cents
 app.workflow(Invoice, async (w, { cents }) => {
   const approved = await w.step("charge", charge, w.key, cents);
   return approved ? "paid" : "declined";
-}, { cancellation: "strict" });
+});

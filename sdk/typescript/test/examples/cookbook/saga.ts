@@ -29,4 +29,4 @@ app.workflow(Order, async (w, { item, buyer, price }) => {
     w.call(Balance, key, "take", { amount }).undo(Balance, key, "add", { amount });
   await take(`stock:${item}`, 1);
   await take(`credit:${buyer}`, price);
-}, { cancellation: "strict" });
+});

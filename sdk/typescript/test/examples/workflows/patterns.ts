@@ -3,7 +3,7 @@
 import { App, workflow } from "troupe";
 import * as z from "zod";
 
-export const app = new App("patterns", { cancellation: "strict" });
+export const app = new App("patterns");
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;

@@ -1,4 +1,4 @@
-// A wrong and a right workflow for each rule of docs/concepts/workflow-rules.md.
+// A wrong and a right workflow for each rule of docs/concepts/replay.md.
 
 import { randomUUID } from "node:crypto";
 import { attempt, type WorkflowContext } from "troupe";

@@ -1,0 +1,345 @@
+// The rules of docs/concepts/workflow-rules.md, in the forms that TypeScript gives them.
+
+import assert from "node:assert/strict";
+import { test, type TestContext } from "node:test";
+import * as troupe from "troupe";
+import {
+  actor, App, attempt, Reject, StepFailed, StepTimeout, workflow, type WorkflowContext,
+} from "troupe";
+import { Simulation } from "troupe/testing";
+import * as z from "zod";
+import { Transport } from "#lib/client/transport.js";
+import { endpointOf, networkOf } from "#lib/testing/simulation/network.js";
+import { useEarlierRule } from "./earlier-rule.js";
+
+const [MINUTE_MS, HOUR_MS, DAY_MS] = [60_000, 3_600_000, 86_400_000];
+const CANCELLED = "failed: the run was cancelled";
+const Job = workflow("Job", { signals: { go: z.object({}) }, result: z.unknown() });
+const Service = actor("Service", { api: { act: { params: z.object({ text: z.string() }) } } });
+type Context = WorkflowContext<typeof Job.parts>;
+type Body = (w: Context) => PromiseLike<unknown>;
+type Fault = "down" | "declined" | "lost" | "slow";
+
+// Reset by each test. They are no captured variables, which a simulation compares in replays.
+const done: string[] = [];
+const keys = new Set<string>();
+const faults = new Map<string, Fault>();
+let current: Simulation;
+
+async function serve(text: string, key: string): Promise<void> {
+  const fault = faults.get(text);
+  if (fault === "down") throw new Error("503");
+  if (fault === "declined") throw new Reject("declined");
+  if (fault === "slow") await current.sleep(20_000);
+  if (!keys.has(key)) done.push(text);
+  keys.add(key);
+  if (fault === "lost") throw new Error("no response");
+}
+
+const act = (text: string) => serve(text, attempt().key);
+const plain = (w: Context, text: string) => w.step(text, act, text);
+const step = (w: Context, text: string, undo: string) => plain(w, text).undo(act, undo);
+const charge = (w: Context) => step(w, "charge", "refund");
+const pay = async (w: Context) => await charge(w);
+const ignore = () => null;
+
+/** Starts the run `order`. Each child has the function for its key. */
+async function start(
+  t: TestContext, order: Body, given: Record<string, Fault> = {},
+  children: Record<string, Body> = {},
+) {
+  done.length = 0;
+  keys.clear();
+  faults.clear();
+  for (const [text, fault] of Object.entries(given)) faults.set(text, fault);
+  const app = new App("shop")
+    .workflow(Job, async (w) => await (children[w.key] ?? order)(w) ?? null)
+    .actor(Service, { act: (c, { text }) => serve(text, c.idempotencyKey) });
+  const sim = (current = await Simulation.start(app, { nodes: 1 }));
+  t.after(() => sim.close());
+  const run = sim.client.workflow(Job, "order");
+  await run.start({});
+  await sim.advance(5000);
+  const after = async (ms = HOUR_MS, key = "order"): Promise<string> => {
+    await sim.advance(ms);
+    const { phase, error } = await sim.client.workflow(Job, key).status();
+    return error ? `${phase}: ${error.split("\n", 1)[0]}` : phase;
+  };
+  const letters = async (): Promise<string[]> => {
+    const path = "/admin/v1/apps/shop/dead-letters";
+    const connection = { endpoints: [endpointOf(1)], token: "" };
+    const transport = new Transport(connection, 10_000, networkOf(sim.world, 2));
+    const { items } = (await transport.send({ path, query: {} })).json as { items: object[] };
+    return items.map((item) => JSON.stringify(item));
+  };
+  return { sim, run, after, letters };
+}
+
+test("a program that names an earlier rule fails when it is defined", () => {
+  const strict = { cancellation: "strict" } as const;
+  new App("a", strict).workflow(Job, () => Promise.resolve(), strict);
+  for (const cancellation of ["stop", "interrupt"] as never[]) {
+    assert.throws(() => new App("a", { cancellation }), /every new run is strict/);
+    assert.throws(() => new App("a").workflow(Job, () => Promise.resolve(), { cancellation }),
+      /every new run is strict/);
+  }
+  assert.ok(!("Cancelled" in troupe));
+});
+
+test("a version that an earlier SDK has registered must be raised", async (t) => {
+  const typeOf = () => workflow("Job", {});
+  const appOf = (type: ReturnType<typeof typeOf>, version: number) =>
+    new App("shop", { version }).workflow(type, () => Promise.resolve());
+  const earlier = typeOf();
+  useEarlierRule(t, "interrupt", earlier);
+  const sim = await Simulation.start(appOf(earlier, 1), { nodes: 1 });
+  t.after(() => sim.close());
+  await assert.rejects(sim.startWorker(appOf(typeOf(), 1)), /changelog, and raise the app's ver/);
+  await sim.startWorker(appOf(typeOf(), 2));
+});
+
+test("a start says whether a run has begun", async (t) => {
+  const { sim, run } = await start(t, (w) => w.signal("go"));
+  const other = sim.client.workflow(Job, "other");
+  assert.deepEqual([await run.start({}), await run.startAndSignal({}, "go", {})], [false, false]);
+  assert.deepEqual([await other.start({}), await run.start({})], [true, false]);
+});
+
+for (const remedy of ["resume", "cancel"] as const) {
+  test(`a handler's exception is not caught as a rejection, and waits for ${remedy}`, async (t) => {
+    const { run, after } = await start(t, async (w) => {
+      await charge(w);
+      const taken = w.call(Service, "s", "act", { text: "take" }).catch(async (error) => {
+        if (error instanceof StepFailed) await w.shielded(() => plain(w, "sold out"));
+        throw error;
+      });
+      await Promise.all([taken, plain(w, "label").then(() => w.sleep(MINUTE_MS))]);
+    }, { take: "down" });
+    assert.match(await after(), /^stuck: step 2 \(call act .* has not succeeded: .*503/);
+    if (remedy === "resume") faults.clear();
+    await run[remedy]();
+    assert.deepEqual([await after(), done.filter((text) => text !== "label")], remedy === "resume"
+      ? ["completed", ["charge", "take"]] : [CANCELLED, ["charge", "refund"]]);
+  });
+}
+
+const TROUBLES: Record<string, Body> = {
+  "a child's key that is in use": (w) => w.child(Job, "order", {}).catch(ignore),
+  "a run that does not exist": (w) => w.workflow(Job, "none").result().catch(ignore),
+  "the same in a shield": (w) => w.shielded(() => w.workflow(Job, "none").result().catch(ignore)),
+  "an uncaught deadline": (w) => w.signal("go").within(1000),
+  "an undo step on a child": (w) => w.child(Job, "plain", {}).undo(act, "apology"),
+};
+for (const [name, trouble] of Object.entries(TROUBLES)) {
+  test(`only a cancellation undoes a run after trouble: ${name}`, async (t) => {
+    const { run, after } = await start(t, async (w) => [await charge(w), await trouble(w)], {},
+      { plain: (w) => w.sleep(1) });
+    assert.deepEqual([(await after()).split(":", 1)[0], done], ["stuck", ["charge"]]);
+    await run.cancel();
+    assert.deepEqual([await after(), done], [CANCELLED, ["charge", "refund"]]);
+  });
+}
+
+test("a rejected undo step stops the undoing until it succeeds", async (t) => {
+  const { run, after } = await start(t, async (w) => {
+    await charge(w);
+    await step(w, "ship", "recall");
+    throw new Reject("returned");
+  }, { recall: "declined" });
+  for (const times of [1, 2]) {
+    assert.match(await after(), /^stuck: .*\(effect undo ship\) has not succeeded: declined/);
+    assert.deepEqual(done, ["charge", "ship"]);
+    if (times === 2) faults.clear();
+    await run.resume();
+  }
+  assert.deepEqual([await after(), done.slice(2)], ["failed: returned", ["recall", "refund"]]);
+  assert.equal((await run.status()).undone, true);
+});
+
+test("a rejected cleanup step keeps a run from completing", async (t) => {
+  const { run, after } =
+    await start(t, (w) => plain(w, "lock").cleanup(act, "unlock"), { unlock: "declined" });
+  assert.match(await after(), /^stuck: .*cleanup lock/);
+  faults.clear();
+  await run.resume();
+  assert.deepEqual([await after(), done], ["completed", ["lock", "unlock"]]);
+});
+
+const GIVING_UP: Record<string, [Body, Fault]> = {
+  within: [(w) => charge(w).within(1000).catch((e) => assert.ok(e instanceof StepTimeout)), "slow"],
+  "w.race": [(w) => w.race([charge(w), w.sleep(1000)]), "lost"],
+  "Promise.race": [(w) => Promise.race([charge(w), w.sleep(1000)]), "slow"],
+  "a branch that still waits": [(w) => Promise.race([pay(w), w.sleep(1000)]), "lost"],
+  "Promise.all": [
+    (w) => Promise.all([charge(w), w.sleep(MINUTE_MS), Promise.reject(new Reject())]).catch(ignore),
+    "slow",
+  ],
+  "Promise.all after its result": [(w) => Promise.all([
+    charge(w), w.sleep(MINUTE_MS).then(() => Promise.reject(new Reject())),
+  ]).catch(ignore), "slow"],
+  StepUncertain: [
+    (w) => w.options({ retries: 1 }).step("a", act, "charge").undo(act, "refund").catch(ignore),
+    "lost",
+  ],
+  "a call": [(w) => w.call(Service, "s", "act", { text: "charge" }).undo(act, "refund")
+    .within(1000).catch(ignore), "slow"],
+  "a pending child": [(w) => w.child(Job, "payment", {}).within(1000).catch(ignore), "lost"],
+  "a completed child": [(w) => w.child(Job, "payment", {}).within(1000).catch(ignore), "slow"],
+};
+for (const [name, [giveUp, fault]] of Object.entries(GIVING_UP)) {
+  test(`a payment that is given up is undone: ${name}`, async (t) => {
+    const { run, after, letters } = await start(t, async (w) => {
+      await giveUp(w);
+      await w.sleep(MINUTE_MS);
+      await plain(w, "invoice");
+    }, { charge: fault }, { payment: pay });
+    assert.deepEqual([await after(), done], ["completed", ["charge", "invoice", "refund"]]);
+    assert.deepEqual([(await run.status()).undone, await letters()], [undefined, []]);
+  });
+}
+
+const KEEPING: Record<string, Body> = {
+  "it is never awaited": (w) => Promise.resolve(void charge(w)),
+  "it has only an error handler": (w) => Promise.resolve(void charge(w).catch(ignore)),
+  "it wins a race": (w) => w.race([charge(w), w.sleep(DAY_MS)]),
+  "it is awaited again": async (w) => {
+    const payment = charge(w);
+    await payment.within(1000).catch(() => payment);
+  },
+  "its branch is awaited again": async (w) => {
+    const payment = pay(w);
+    await Promise.race([payment, w.sleep(1000)]);
+    await w.sleep(MINUTE_MS);
+    await payment;
+  },
+  "its branch wins a later race": async (w) => {
+    const payment = pay(w).then(() => true);
+    while (!await Promise.race([payment, w.sleep(1000)])) await w.sleep(MINUTE_MS);
+  },
+};
+for (const [name, body] of Object.entries(KEEPING)) {
+  test(`a payment stays if ${name}`, async (t) => {
+    const { after, letters } = await start(t, body, { charge: "slow" });
+    assert.deepEqual([await after(), done, await letters()], ["completed", ["charge"], []]);
+  });
+}
+
+const REPORTED: Record<string, [Body, RegExp]> = {
+  "has no undo step": [(w) => plain(w, "charge").within(1000).catch(ignore), /has no undo step/],
+  "goes to a lost branch": [(w) => Promise.race([pay(w), w.sleep(1000)]), /had lost its race/],
+};
+for (const [name, [giveUp, reason]] of Object.entries(REPORTED)) {
+  test(`a late payment that ${name} is one dead letter`, async (t) => {
+    const { after, letters } = await start(t, async (w) => {
+      await giveUp(w);
+      await w.sleep(HOUR_MS);
+    }, { charge: "slow" });
+    assert.deepEqual([await after(DAY_MS), done], ["completed", ["charge"]]);
+    assert.deepEqual((await letters()).map((letter) => reason.test(letter)), [true]);
+  });
+}
+
+test("a parent does not undo again what its child has given up", async (t) => {
+  const { after } = await start(t, async (w) => {
+    await w.child(Job, "checkout", {});
+    throw new Reject("no stock");
+  }, { charge: "slow" }, {
+    async checkout(w) {
+      await step(w, "reserve", "release");
+      await charge(w).within(1000).catch(ignore);
+    },
+  });
+  assert.deepEqual([await after(), done],
+    ["failed: no stock", ["reserve", "charge", "refund", "release"]]);
+});
+
+test("a cancellation during the last step lets the run complete", async (t) => {
+  const { run, after } =
+    await start(t, async (w) => [await charge(w), await plain(w, "ship")], { ship: "slow" });
+  await run.cancel();
+  assert.deepEqual([await after(), done], ["completed", ["charge", "ship"]]);
+});
+
+test("an uncertain step without an undo step is a dead letter of the undone run", async (t) => {
+  const { run, after, letters } =
+    await start(t, async (w) => [await charge(w), await plain(w, "ship")], { ship: "lost" });
+  await run.cancel();
+  assert.deepEqual([await after(), done], [CANCELLED, ["charge", "ship", "refund"]]);
+  assert.match((await letters()).join(), /effect ship\) may have taken effect/);
+});
+
+const mail = async (w: Context) => await plain(w, "mail");
+const BESIDE_A_SHIELD: Record<string, [(w: Context) => unknown, string]> = {
+  "a step": [(w) => void plain(w, "mail"), "completed"],
+  "an error handler": [(w) => void plain(w, "mail").catch(ignore), "completed"],
+  "a branch in the background": [(w) => void mail(w), "completed"],
+  "the loser of a race": [(w) => Promise.race([mail(w), w.sleep(1)]), "completed"],
+  "an awaited error handler": [(w) => plain(w, "mail").catch(ignore), CANCELLED],
+  "an awaited branch": [(w) => mail(w).catch(ignore), CANCELLED],
+};
+for (const [name, [begin, outcome]] of Object.entries(BESIDE_A_SHIELD)) {
+  test(`a cancellation that reaches only ${name} leaves the run ${outcome}`, async (t) => {
+    const { sim, run, after } = await start(t, async (w) => {
+      await charge(w).cleanup(act, "archive");
+      await begin(w);
+      await w.shielded(() => w.sleep(MINUTE_MS));
+    }, { mail: "down", archive: "down" });
+    await run.cancel();
+    await sim.advance(2 * MINUTE_MS);
+    sim.killWorker();
+    faults.clear();
+    assert.deepEqual([await after(), done],
+      [outcome, ["charge", "archive", ...outcome === CANCELLED ? ["refund"] : []]]);
+  });
+}
+
+test("a step that is refused in a run that completes is a dead letter", async (t) => {
+  const { run, after, letters } = await start(t, async (w) => {
+    await charge(w);
+    await w.shielded(() => w.sleep(MINUTE_MS));
+    void plain(w, "mail");
+  });
+  await run.cancel();
+  assert.deepEqual([await after(), done, (await letters()).length], ["completed", ["charge"], 1]);
+});
+
+test("a cancellation undoes a round that waits for its children to restart", async (t) => {
+  const { run, after } = await start(t, async (w) => {
+    void w.child(Job, "parcel", {});
+    await charge(w);
+    return w.restart({});
+  }, {}, { parcel: (w) => w.sleep(DAY_MS) });
+  await run.cancel();
+  assert.deepEqual([await after(), done], [CANCELLED, ["charge", "refund"]]);
+});
+
+test("no undo step begins while a step without one is running", async (t) => {
+  const { after } = await start(t, async (w) => {
+    await step(w, "create", "delete");
+    await Promise.all([plain(w, "import"), plain(w, "check")]);
+  }, { import: "slow", check: "declined" });
+  assert.deepEqual([await after(), done], ["failed: declined", ["create", "import", "delete"]]);
+});
+
+test("children are all stopped first, and then undone in reverse order", async (t) => {
+  const { run, after } = await start(t, async (w) => {
+    await Promise.all([w.child(Job, "parcel", {}), w.child(Job, "payment", {})]);
+  }, {}, {
+    parcel: (w) => w.shielded(() => w.sleep(HOUR_MS).then(() => step(w, "ship", "recall"))),
+    payment: async (w) => [await charge(w), await w.signal("go")],
+  });
+  await run.cancel();
+  await after(MINUTE_MS);
+  assert.deepEqual(done, ["charge"]);
+  assert.deepEqual([await after(), done], [CANCELLED, ["charge", "ship", "refund", "recall"]]);
+});
+
+test("a send whose handler throws is retried, and one that is rejected is kept", async (t) => {
+  const { sim, letters } = await start(t, (w) => w.sleep(1), { a: "down", b: "declined" });
+  for (const text of "abc") await sim.client.ref(Service, "s").send("act", { text });
+  await sim.advance(MINUTE_MS);
+  assert.deepEqual(done, []);
+  faults.delete("a");
+  await sim.advance(2 * MINUTE_MS);
+  assert.deepEqual([done, (await letters()).length], [["a", "c"], 1]);
+});
