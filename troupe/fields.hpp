@@ -9,8 +9,8 @@
 // A field that equals its default is not stored. A default must therefore be a constant, and can
 // never change. The order of the fields does not matter.
 //
-// List every member, also those of base classes. One that is in none of these lists reads back as
-// its default, so it gets a warning from the compiler or when the app starts.
+// List every member, also those of base classes. One that is in none of these lists would read back
+// as its default, so it is an error when the program is compiled or the app is defined.
 #pragma once
 
 #include "durable/encoding/type_of.hpp"

@@ -3,6 +3,7 @@
 #include <limits>
 
 #include "codec/group_name.hpp"
+#include "durable/api/declaration_warnings.hpp"
 #include "durable/effects/effect_attempt.hpp"
 #include "durable/encoding/schema_builder.hpp"
 #include "durable/encoding/value_reader.hpp"
@@ -154,6 +155,7 @@ outcome<std::shared_ptr<const durable::app_definition>> app::definition() const 
     }
     defined->actors = index_definitions("actor type", actors_);
     defined->effects = index_definitions("effect", effects_);
+    durable::require_listed_members(*defined);
     defined->schema = schema_of_app(*defined);
     defined->schema.workflow_retention_ms =
         static_cast<std::uint64_t>(options_.workflow_retention.count());

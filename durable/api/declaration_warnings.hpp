@@ -1,5 +1,5 @@
-// declaration_warnings: what a valid app declares but would lose or never use. A node and the
-// simulation log it at their start. Independent of the app's stored state.
+// declaration_warnings: what an app declares but would lose or never use. A node and the
+// simulation log the warnings at their start. Independent of the app's stored state.
 #pragma once
 
 #include <string>
@@ -8,6 +8,10 @@
 #include "durable/app_definition.hpp"
 
 namespace troupe::durable {
+
+/// Throws std::invalid_argument for a member that would not be stored, and that the compiler could
+/// not find. The value types of all this program's tables count, since no app declares them.
+void require_listed_members(const app_definition& app);
 
 /// Each names the struct or actor type, the mistake and the fix.
 std::vector<std::string> warnings_of(const app_definition& app);

@@ -96,7 +96,7 @@ struct type_info {
   std::string_view name{};
   std::size_t object_bytes = 0;
   std::vector<field_info> fields{};  ///< in name order
-  std::string warning{};             ///< about an unlisted member; otherwise empty
+  std::string unlisted_member{};     ///< where it is, such as "after 'cents'"; otherwise empty
   /// Whether a new object still has the defaults in `fields`.
   bool (*has_constant_defaults)() = nullptr;
 };

@@ -147,10 +147,6 @@ type_info describe_variant(std::index_sequence<Position...> /*all*/) {
   return info;
 }
 
-TROUPE_DEFINE_WARNING(unlisted_member,
-                      "a member of this struct or of a base is not stored; add it to "
-                      "TROUPE_FIELDS, or to TROUPE_TRANSIENT_FIELDS if that is intended");
-
 template <class T>
 auto add_retired(const T& prototype, field_collector& fields) {
   if constexpr (requires { prototype.troupe_retired_fields(fields); }) {
@@ -175,12 +171,11 @@ type_info describe_struct() {
   const auto place = fields.find_unlisted(layout);
   const bool stores_all = fields.stores_all_of(layout);
   auto info = std::move(fields).finish(T::troupe_name(), &reset_value<T>);
-  if constexpr (durable::has_unlisted_member<T>(decltype(stored + retired + transient)())) {
-    T::troupe_warner()(unlisted_member<T>());
-    info.warning = unlisted_member<T>::text;
-  }
-  if (place) info.warning = unlisted_member<T>::text + ("; look " + *place);
-  info.is_stored_whole = stores_all && info.warning.empty();
+  static_assert(!durable::has_unlisted_member<T>(decltype(stored + retired + transient)()),
+                "troupe: a member of this struct or of a base is not stored; add it to "
+                "TROUPE_FIELDS, or to TROUPE_TRANSIENT_FIELDS if that is intended");
+  info.unlisted_member = place.value_or("");
+  info.is_stored_whole = stores_all && !place;
   info.has_constant_defaults = [] {
     const T another = T();
     return has_defaults(type_of<T>(), std::addressof(another));

@@ -3,40 +3,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "durable/encoding/schema_builder.hpp"
 #include "durable/shard/storage/rows.hpp"
 #include "durable/workflow/journal_rows.hpp"
 #include "durable/workflow/signal_queue.hpp"
 
 namespace troupe::durable::explorer {
 namespace {
-
-std::vector<const type_info*> declared_types(const app_definition& app) {
-  std::vector<const type_info*> types;
-  for (const auto& [name, effect] : app.effects) {
-    types.insert(types.end(), {&effect.request(), &effect.result()});
-  }
-  for (const auto& [name, actor] : app.actors) {
-    types.insert(types.end(), {&actor.state(), &actor.event()});
-    for (const auto& [message, handler] : actor.handlers) {
-      types.insert(types.end(), {&handler.message(), &handler.result()});
-    }
-  }
-  return types;
-}
-
-/// Only those that the app writes, because a test program may hold other apps too.
-std::vector<const type_info*> row_types_named(const std::string& name) {
-  std::vector<const type_info*> types;
-  for (const auto type : row_types_of_program()) {
-    try {
-      if (name_of(schema_type_of(type())) == name) types.push_back(&type());
-    } catch (const std::exception&) {
-      // An invalid type, which no handler can have written.
-    }
-  }
-  return types;
-}
 
 /// The key of a table's row ends with the table's name and the row's own key.
 void copy_segments(const written_rows& rows, copied_tables& into) {
@@ -58,9 +30,7 @@ app_monitor::app_monitor(const scenario& declared, const testing::explore_option
     : declared_(declared),
       options_(options),
       events_(events),
-      shards_(declared.first().shard_count) {
-  for (const auto& one : declared.programs) check_fields(declared_types(*one->definition));
-}
+      shards_(declared.first().shard_count) {}
 
 void app_monitor::fail(finding found) {
   if (!failure_) failure_ = std::move(found);
@@ -156,6 +126,10 @@ void app_monitor::observe_row(const committed_entry& entry, const std::string& k
   } else if (kind == row_kind::effect) {
     effects_.erase(key);
     if (value) effects_[key] = decode_row<work_item>(*value);
+  } else if (kind == row_kind::inbox) {
+    thrown_.erase(key);
+    auto item = value ? decode_row<work_item>(*value) : work_item{};
+    if (item.reason.code != error_code::ok) thrown_[key] = std::move(item);
   } else if (kind == row_kind::dead_letter && value) {
     const auto letter = decode_row<work_item>(*value);
     const auto why = address_text(letter.actor) + ": " + letter.reason.message;
@@ -163,15 +137,17 @@ void app_monitor::observe_row(const committed_entry& entry, const std::string& k
       return events_.add_note("dead letter: " + letter.name + " of " + why);
     }
     fail({"leaves a dead letter of " + letter.actor.type + '.' + letter.name, why});
-  } else if (kind == row_kind::table_type && value && number_in(key) != 0) {
-    check_fields(row_types_named(*value));
   }
 }
 
-void app_monitor::check_fields(std::vector<const type_info*> types) {
-  for (const auto* type : structs_in(std::move(types))) {
-    if (type->warning.empty()) continue;
-    fail({"loses an unlisted field of " + std::string(type->name), type->warning});
+void app_monitor::check_exceptions() {
+  for (const auto& [key, item] : thrown_) {
+    const auto why = address_text(item.actor) + ": " + item.reason.message;
+    if (options_.allow_dead_letters) {
+      events_.add_note("blocked: " + why);
+    } else {
+      fail({"leaves an actor of " + item.actor.type + " blocked by an exception", why});
+    }
   }
 }
 

@@ -29,6 +29,8 @@ class app_monitor {
   /// Keeps the first finding, and ends the timeline there.
   void fail(finding found);
   void check_workflows();
+  /// At the end: a handler that still throws blocks its actor.
+  void check_exceptions();
   void begin_action() { covered_.begin_action(); }
 
   [[nodiscard]] const std::optional<finding>& failure() const { return failure_; }
@@ -51,7 +53,6 @@ class app_monitor {
   [[nodiscard]] std::string state_of(const committed_entry& entry) const;
   void check_invariants(const actor_address& actor, const std::string& state,
                         std::uint32_t version);
-  void check_fields(std::vector<const type_info*> types);
 
   const scenario& declared_;
   const testing::explore_options& options_;
@@ -64,6 +65,7 @@ class app_monitor {
   std::map<actor_address, std::string> states_;
   std::map<std::string, work_item> timers_;  ///< by row key
   std::map<std::string, work_item> effects_;
+  std::map<std::string, work_item> thrown_;  ///< inbox items whose handlers throw, by row key
   std::map<actor_address, int> timer_runs_;
   struct workflow_state {
     std::string phase;

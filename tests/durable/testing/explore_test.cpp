@@ -372,10 +372,12 @@ TEST_CASE_METHOD(explorer_fixture, "an app drains through repeating timers and s
   CHECK(report(app("pace").actors<pacer>(), test, {.seeds = 10, .actions = 12}).empty());
 }
 
-TEST_CASE_METHOD(explorer_fixture, "dead letters and endless messages fail by default") {
+TEST_CASE_METHOD(explorer_fixture,
+                 "a handler that keeps throwing and endless messages fail by default") {
   const auto pace = app("pace").actors<pacer>();
-  CHECK_THAT(report(pace, beats_of("sender")),
-             Contains("leaves a dead letter of pacer.beat") && Contains("out of step"));
+  CHECK_THAT(
+      report(pace, beats_of("sender")),
+      Contains("leaves an actor of pacer blocked by an exception") && Contains("out of step"));
   CHECK(report(pace, beats_of("sender"), {.seeds = 2, .allow_dead_letters = true}).empty());
   CHECK_THAT(report(pace, beats_of("loop"), {.actions = 4, .handlers_max = 100}),
              Contains("never drains") && Contains("lines like those above"));
@@ -396,19 +398,6 @@ TEST_CASE("a timeline folds a repeating job, but no call and nothing unusual") {
   CHECK_THAT(text, Contains("sent\n0.000  (35 lines like those above, until 0.000)\n") &&
                        Contains("mail  fails\n") && Contains("day: 30\n"));
   CHECK_THAT(events.text(4), Contains("called\n(11 more lines)\n") && Contains("day: 30\n"));
-}
-
-struct forgetful {
-  std::int64_t listed = 0;
-  std::int64_t unlisted = 0;
-  TROUPE_FIELDS(forgetful, listed)  // NOLINT(*-deprecated-declarations): the planted mistake
-  using api = list<beat>;
-  void on(context& /*c*/, beat /*m*/) { listed = ++unlisted; }
-};
-
-TEST_CASE_METHOD(explorer_fixture, "an unlisted field fails by default") {
-  CHECK_THAT(report(app("pace").actors<forgetful>(), [](trial& t) { t.run(); }, {.actions = 1}),
-             Contains("loses an unlisted field of forgetful"));
 }
 
 namespace v1 {

@@ -67,8 +67,23 @@ MISTAKES = {
         "MESSAGE ACTOR(TROUPE_FIELDS(a) using internal = troupe::list<m>; HANDLER)"
         "auto f(troupe::ref<a> r) { return r.call(m{}); }",
 }
+# Each of these structs has a member that it does not list.
+INCOMPLETE = [
+    "int m = 0, n = 0; TROUPE_FIELDS(a, m)",
+    "std::string s; TROUPE_FIELDS(a)",
+    "std::int64_t l = 0; bool m = false, in_padding = false; TROUPE_FIELDS(a, l, m)",
+    "std::optional<std::string> m; std::optional<int> n; TROUPE_FIELDS(a, m)",
+    "int m = 0; std::array<float, 2> n{}; TROUPE_FIELDS(a, m)",
+    "a() {} int m = 0; std::string n; TROUPE_FIELDS(a, m)",
+    "TROUPE_FIELDS(a, m) private: int m = 0, n = 0;",
+]
+MISTAKES["a member of this struct or of a base is not stored"] = (
+    "".join(f"namespace n{i} {{ ACTOR({members}) }}" for i, members in enumerate(INCOMPLETE))
+    + "struct base { int m = 0, n = 0; }; struct row : base { TROUPE_FIELDS(row, m) };"
+    'void f(troupe::context& c) { c.table<row>("rows").put("", {}); }')
 # Each of the two structs with the same name is reported.
-REPORTED_TWICE = {"two structs of this app have the same name"}
+ERROR_COUNTS = {"two structs of this app have the same name": 2,
+                "a member of this struct or of a base is not stored": len(INCOMPLETE) + 1}
 FIELD_MISTAKES = 5
 
 
@@ -89,7 +104,7 @@ def main() -> int:
                 if not any(f"troupe: {start}" in error for start in MISTAKES)]
     for start in MISTAKES:
         count = sum(f"troupe: {start}" in error for error in errors)
-        if count != (2 if start in REPORTED_TWICE else 1):
+        if count != ERROR_COUNTS.get(start, 1):
             problems.append(f"{count} errors start with: {start}")
     if sum("(field 'f')" in error for error in errors) != FIELD_MISTAKES:
         problems.append("an error about the type of a field does not name the field")

@@ -66,30 +66,17 @@ using all = list<all_kinds, derived, holds_base, shares_tag, parts, retires, ali
 
 struct later { std::vector<complete::all_kinds> back; TROUPE_FIELDS(later, back) };
 
+// The compiler cannot find the unlisted members of these.
 namespace incomplete {
-// Warning: a member
-struct last { int a = 0, b = 0; TROUPE_FIELDS(last, a) };
-struct only { string s; TROUPE_FIELDS(only) };
-struct in_padding { int64_t a = 0; bool b = false, c = false; TROUPE_FIELDS(in_padding, a, b) };
-struct of_base : tag, base { int n = 0; TROUPE_FIELDS(of_base, wide, n) };
-struct of_plain : plain { TROUPE_NAMED_FIELDS(of_plain, "of_plain", "x", x) };
-struct maybe { std::optional<string> a; std::optional<int> b; ping c; TROUPE_FIELDS(maybe, a, c) };
-struct unsupported { int a = 0; std::array<float, 2> b{}; TROUPE_FIELDS(unsupported, a) };
-struct built { built() {} int a = 0; string b; TROUPE_FIELDS(built, a) };
-class secret { int a_ = 0, b_ = 0; public: int b() const { return b_; } TROUPE_FIELDS(secret, a_) };
-// Only at the start.
 struct small {
   small() {} int a = 0, b = 0, c = 0, d = 0; int64_t e = 0; TROUPE_FIELDS(small, a, d, e)
 };
 struct dynamic : shape { int64_t a = 0, b = 0; TROUPE_FIELDS(dynamic, a) };
-using all = list<last, only, in_padding, of_base, of_plain, maybe, unsupported, built, secret,
-                 small, dynamic>;
-}  // namespace incomplete
-
 /// Seen only where the compiler tells padding from members.
 struct tiny { tiny() {} int64_t a = 0; bool b = false, c = false; TROUPE_FIELDS(tiny, a, b) };
-// Warning: a member
-struct row { int a = 0, b = 0; TROUPE_FIELDS(row, a) };
+template <class T>
+struct holder { std::map<string, std::vector<T>> deep; TROUPE_FIELDS(holder, deep) };
+}  // namespace incomplete
 
 struct counted { static inline int next = 0; int id = ++next; TROUPE_FIELDS(counted, id) };
 
@@ -153,31 +140,25 @@ struct waits : pinged {
   using pinged::on; using internal = list<response_of<double>>;
   void on(context&, response_of<double>) {}
 };
-struct nests {
-  std::map<string, std::vector<incomplete::last>> deep;
-  TROUPE_FIELDS(nests, deep)
-  using api = list<incomplete::only>;
-  using event = incomplete::built;
-  counted on(context& c, const incomplete::only&) { c.table<row>("rows").put("", {}); return {}; }
+struct counts {
+  TROUPE_FIELDS(counts)
+  using api = list<ping>;
+  counted on(context& c, ping) { c.table<counted>("rows").put("", {}); return {}; }
 };
 // clang-format on
 
 template <class... Structs>
-std::vector<string> warnings_in(list<Structs...> /*structs*/) {
-  return {troupe::durable::type_of<Structs>().warning...};
+std::vector<string> unlisted_members_in(list<Structs...> /*structs*/) {
+  return {troupe::durable::type_of<Structs>().unlisted_member...};
 }
 
-inline std::vector<string> complete_warnings() {
+inline std::vector<string> unlisted_members_of_complete_structs() {
   struct local {
     int n = 0;
     TROUPE_FIELDS(local, n)
   };
-  static_cast<void>(warnings_in(list<local>{}));
-  return warnings_in(complete::all{});
-}
-
-inline std::vector<string> incomplete_warnings() {
-  return warnings_in(incomplete::all{});
+  static_cast<void>(unlisted_members_in(list<local>{}));
+  return unlisted_members_in(complete::all{});
 }
 
 inline troupe::app sound_app() {
@@ -187,7 +168,7 @@ inline troupe::app sound_app() {
 
 inline troupe::app mistaken_app() {
   return troupe::app("odd")
-      .actors<twice, typo, narrow, rejects, no_api, inner, deaf, both, spare, waits, nests>();
+      .actors<twice, typo, narrow, rejects, no_api, inner, deaf, both, spare, waits, counts>();
 }
 
 }  // namespace typed_tests::declarations

@@ -1,4 +1,4 @@
-// The warnings that an app gets at its start.
+// The errors and warnings that an app gets at its start.
 #include <algorithm>
 
 #include "durable/api/declaration_warnings.hpp"
@@ -11,20 +11,25 @@
 
 namespace typed_tests::declarations {
 
-TEST_CASE("a struct whose members are all stored, retired or transient gets no warning") {
-  const auto warnings = complete_warnings();
-  CHECK(warnings == std::vector<string>(warnings.size()));
+TEST_CASE("a struct whose members are all stored, retired or transient is accepted") {
+  const auto places = unlisted_members_of_complete_structs();
+  CHECK(places == std::vector<string>(places.size()));
 }
 
-TEST_CASE("a struct with an unlisted member gets a warning that says where to look") {
-  for (const auto& warning : incomplete_warnings()) {
-    CHECK_THAT(warning, Catch::Contains("TROUPE_TRANSIENT_FIELDS"));
-  }
-  CHECK_THAT(type_of<incomplete::small>().warning, Catch::EndsWith("look after 'a'"));
-  CHECK_THAT(type_of<incomplete::only>().warning, Catch::EndsWith("look at the start"));
+template <class T>
+string error_of_app_with() {
+  const auto defined = troupe::app("odd").actors<incomplete::holder<T>>().definition();
+  return defined ? "" : defined.error().message;
+}
+
+TEST_CASE("an app with an unlisted member is rejected, and the error says where to look") {
+  CHECK_THAT(error_of_app_with<incomplete::small>(),
+             Catch::Contains("struct small: a member after 'a' is not stored"));
+  CHECK_THAT(error_of_app_with<incomplete::dynamic>(), Catch::Contains("TROUPE_TRANSIENT_FIELDS"));
 #if __has_builtin(__builtin_clear_padding)
-  CHECK_THAT(type_of<tiny>().warning, Catch::EndsWith("look after 'b'"));
+  CHECK_THAT(error_of_app_with<incomplete::tiny>(), Catch::Contains("a member after 'b'"));
 #endif
+  CHECK(error_of_app_with<base>().empty());
 }
 
 TEST_CASE("without a padding mask, only a gap that alignment cannot explain is a member") {
@@ -60,10 +65,7 @@ TEST_CASE("an app gets one warning for each hook, handler and struct that would 
       "actor twice: migrate never runs",
       "actor typo: migrate never runs",
       "actor waits: the handler for response_of<double> never runs",
-      "struct built: a member",
-      "struct counted: a default changes",
-      "struct last: a member",
-      "struct only: a member"};
+      "struct counted: a default changes"};
   auto warnings = warnings_of(*mistaken_app().definition().value());
   std::ranges::sort(warnings);
   CAPTURE(warnings);
@@ -76,7 +78,7 @@ TEST_CASE("an app gets one warning for each hook, handler and struct that would 
 TEST_CASE("the value type of a table is checked before any handler has used it") {
   const auto warnings = warnings_of_row_types();
   REQUIRE(warnings.size() == 1);
-  CHECK_THAT(warnings.front(), Catch::StartsWith("table rows: struct row: a member"));
+  CHECK_THAT(warnings.front(), Catch::StartsWith("table rows: struct counted: a default changes"));
 }
 
 }  // namespace typed_tests::declarations
