@@ -21,15 +21,8 @@
 
 namespace troupe {
 
-/// What `cancel` does to a run. A workflow chooses it with
-/// `static constexpr auto cancellation = troupe::cancellation_rule::strict;`, or an app in its
-/// options.
-enum class cancellation_rule : std::uint8_t {
-  interrupt,  ///< the default: one wait for a sleep, a signal or a child throws `cancelled`
-  stop,       ///< steps in flight end, and all later ones throw run_cancelled
-  /// Like `stop`, but a run is either done or undone, together with its children.
-  strict,
-};
+/// Every new run is strict, so a workflow's `cancellation` and an app's have no effect.
+enum class cancellation_rule : std::uint8_t { strict };
 
 }  // namespace troupe
 
@@ -37,7 +30,7 @@ namespace troupe::durable {
 
 // Completed by workflow.hpp.
 template <class Workflow>
-actor_definition define_workflow(cancellation_rule rule_of_app);
+actor_definition define_workflow();
 template <class T>
 inline constexpr bool is_workflow_type = false;
 
@@ -54,8 +47,7 @@ struct app_options {
   std::chrono::milliseconds idempotency_key_ttl = std::chrono::hours{24};
   /// How long a finished run of a workflow is kept: 1 s to 3,650 days.
   std::chrono::milliseconds workflow_retention = std::chrono::days{7};
-  /// For the workflows that declare no `cancellation`. Changing it needs a new version.
-  cancellation_rule cancellation = cancellation_rule::interrupt;
+  cancellation_rule cancellation = cancellation_rule::strict;  ///< has no effect
 };
 
 /// One run of an effect handler.
@@ -103,7 +95,7 @@ class app {
   /// Adds workflow types; see workflow.hpp.
   template <class... Workflows>
   app& workflows() {
-    (actors_.push_back(durable::define_workflow<Workflows>(options_.cancellation)), ...);
+    (actors_.push_back(durable::define_workflow<Workflows>()), ...);
     return *this;
   }
 

@@ -137,14 +137,14 @@ class ref {
   }
 
  protected:
-  /// For the calls of a workflow's run that are not in its `api`.
-  template <class Result>
-  [[nodiscard]] std::future<outcome<Result>> call_encoded(const durable::encoded_message& sent,
-                                                          const call_options& options) const {
-    return future_of<Result>([&](const auto& done) {
+  /// For any start of a workflow's run. Returns whether a run has begun. Below feature level 8 the
+  /// response to a plain start has no value, which counts as true.
+  [[nodiscard]] std::future<outcome<bool>> call_start(const durable::encoded_message& sent,
+                                                      const call_options& options) const {
+    return future_of<bool>([&](const auto& done) {
       app_->call(address_, sent, options, [done](outcome<durable::encoded_reading> r) {
         if (!r) return done(raft::unexpected(std::move(r).error()));
-        done(durable::decode_value<Result>(r->value));
+        done(outcome<bool>(r->value != durable::encode_value(false)));
       });
     });
   }

@@ -4,7 +4,6 @@
 //     struct reminder {
 //       TROUPE_FIELDS(reminder)
 //       using signals = troupe::list<paid>;
-//       static constexpr auto cancellation = troupe::cancellation_rule::strict;
 //
 //       static bool run(troupe::workflow& w, const invoice& due) {
 //         if (w.signal<paid>().get_for(std::chrono::days{14})) return true;
@@ -38,35 +37,41 @@
 #include "troupe/actors_of.hpp"
 
 namespace troupe::durable {
+
 class replay;
-}
+
+/// A virtual base, because a stored run of 0.6.0 may get an error that is both a step_failed and a
+/// run_cancelled, and `catch (const std::exception&)` must catch that too.
+class run_error : public std::runtime_error {
+ protected:
+  run_error() : std::runtime_error(std::string(cancelled_error)) {}
+};
+
+}  // namespace troupe::durable
 
 namespace troupe {
 
-/// A call or effect was rejected, or a child has failed. If nothing catches it, the run has failed.
-/// The workflow may throw it too.
-class step_failed : public std::runtime_error {
+/// A call or effect was rejected, or a child has failed and is undone. If nothing catches it, the
+/// run is undone and fails. The workflow may throw it too.
+class step_failed : public virtual durable::run_error {
  public:
-  using std::runtime_error::runtime_error;
+  // These set the text themselves, because a derived class constructs the virtual base.
+  explicit step_failed(const std::string& why) {
+    std::runtime_error::operator=(std::runtime_error(why));
+  }
+  step_failed(const step_failed& other) noexcept : run_error(other) {
+    std::runtime_error::operator=(other);
+  }
+  step_failed& operator=(const step_failed&) = default;
+  ~step_failed() override = default;
 };
 
-/// With cancellation_rule::strict or stop, every wait throws it after the run was cancelled, except
-/// those for shielded steps and for steps that were in flight. A strict run then fails, even if the
-/// function catches it.
-class run_cancelled : public std::runtime_error {
- public:
-  run_cancelled() : std::runtime_error("the run was cancelled") {}
-};
+/// After the run was cancelled, every wait throws it, except those for shielded steps and for steps
+/// that were in flight. The run is then undone and fails, even if the function catches it.
+class run_cancelled : public virtual durable::run_error {};
 
-/// With cancellation_rule::interrupt, it interrupts one wait for a sleep, a signal or a child.
-class cancelled : public step_failed {
- public:
-  cancelled() : step_failed("the run was cancelled") {}
-};
-
-/// An effect may or may not have run. If nothing catches it, the run is stuck, and `resume` retries
-/// the effect with the same key. A strict run throws it only at a limit on retries that the program
-/// has set, and then fails if the step has an undo step.
+/// An effect has reached a limit on retries that the program has set, and may or may not have run.
+/// If nothing catches it, the run is stuck, and `resume` retries the effect with the same key.
 class step_uncertain : public std::runtime_error {
  public:
   using std::runtime_error::runtime_error;
@@ -94,7 +99,9 @@ template <>
 durable::actor_definition durable::define_actor<step_limits>();
 /// @endcond
 
-/// A step of any result type. Cheap to copy, and valid only inside the workflow's function.
+/// A step of any result type. If it ends with neither a result nor a rejection, as when a called
+/// handler throws, the run is stuck, and no wait throws.
+/// Cheap to copy, and valid only inside the workflow's function.
 class any_step {
  public:
   /// Internal.
@@ -134,7 +141,9 @@ class step : public any_step {
   // NOLINTBEGIN(modernize-use-nodiscard): the caller may already have the step
   /// Registers an effect that undoes this step, and returns this step. If the run fails or is
   /// cancelled, such effects run in reverse order after the function has ended. That includes a
-  /// step whose outcome is unknown, but not one that has failed.
+  /// step whose outcome is unknown, but not one that was rejected. If such an effect does not
+  /// succeed, the run is stuck. A child undoes itself, so this makes the run stuck on a child's
+  /// step.
   template <class Request>
   step undo(const Request& request) const {
     add_undo(nullptr, {}, durable::type_of<Request>(), std::addressof(request), false);
@@ -168,13 +177,14 @@ class step : public any_step {
   }
   // NOLINTEND(modernize-use-nodiscard)
 
-  /// Waits for the result. Throws step_failed, step_uncertain, run_cancelled or cancelled.
+  /// Waits for the result. Throws step_failed, step_uncertain or run_cancelled.
   T get() const {  // NOLINT(modernize-use-nodiscard): waiting is often all that is wanted
     wait();
     return value();
   }
   /// Like get(), but waits at most for `time`. Returns a std::optional<T>, or a bool for void. The
-  /// step goes on after the deadline, and may be awaited again.
+  /// step goes on after the deadline, and may be awaited again. If the function ends without its
+  /// result, it is stopped and undone.
   [[nodiscard]] auto get_for(durable::any_duration time) const {
     const bool has_ended = wait_for(time);
     if constexpr (std::is_void_v<T>) {
@@ -294,8 +304,8 @@ class workflow {
     return {replay_, expect_signal(durable::type_of<Signal>())};
   }
 
-  /// Starts a run of another workflow, or of this one. The step fails if the key is in use.
-  /// A strict run owns its child: if it is undone, so is the child, even after completing.
+  /// Starts a run of another workflow, or of this one. This run is stuck if the key is in use.
+  /// It owns its child: if it is undone, so is the child, even after completing.
   template <class Workflow, class Input>
   [[nodiscard]] auto child(std::string_view key, const Input& input) {
     static_assert(durable::workflow_type<Workflow>,
@@ -319,8 +329,8 @@ class workflow {
                             std::addressof(input))};
   }
 
-  /// The result of another run, once that has ended. The step fails if that run fails or does not
-  /// exist. A cancellation interrupts the wait, and does not reach that run.
+  /// The result of another run, once that has ended. The step fails if that run fails, and this
+  /// run is stuck if it does not exist. A cancellation ends the wait, and does not reach that run.
   template <class Workflow>
   [[nodiscard]] auto result_of(std::string_view key) {
     static_assert(durable::workflow_type<Workflow>,
@@ -330,7 +340,8 @@ class workflow {
   }
 
   /// Waits until one of the steps has ended, well or badly, and returns the one that ended first.
-  /// The others go on. It is a step<T> if all are; otherwise compare it with ==.
+  /// It is a step<T> if all are; otherwise compare it with ==. The others go on, and are stopped
+  /// and undone if the function ends without their results.
   template <class T, class... Others>
   auto race(const step<T>& first, const step<Others>&... others) {
     using winner = std::conditional_t<(std::is_same_v<T, Others> && ...), step<T>, any_step>;
@@ -395,32 +406,30 @@ class ref<Workflow> : public ref<durable::run_actor<Workflow>> {
   using ref<durable::run_actor<Workflow>>::ref;
   using result_type = durable::run_result_t<Workflow>;
 
-  /// A repeat with the same input changes nothing, and another input is rejected.
-  [[nodiscard]] std::future<outcome<void>> start(const durable::run_input_t<Workflow>& input,
+  /// Returns whether a run has begun. A repeat with the same input changes nothing, and another
+  /// input is rejected.
+  [[nodiscard]] std::future<outcome<bool>> start(const durable::run_input_t<Workflow>& input,
                                                  const call_options& options = {}) const {
-    return this->call(input, options);
+    return this->call_start(this->encode(input), options);
   }
-  /// Like start(), but replaces a run that has ended. Returns whether a run has begun.
+  /// Like start(), but replaces a run that has ended.
   [[nodiscard]] std::future<outcome<bool>> start_again(const durable::run_input_t<Workflow>& input,
                                                        const call_options& options = {}) const {
-    return this->template call_encoded<bool>(durable::encode_start_again(this->encode(input)),
-                                             options);
+    return this->call_start(durable::encode_start_again(this->encode(input)), options);
   }
-  /// Starts the run unless it exists, and signals it, in one command. An unfinished run keeps its
-  /// own input, and a finished one rejects the command.
+  /// Like start(), and also signals the run, in one command. A finished run rejects it.
   template <class Signal>
-  [[nodiscard]] std::future<outcome<void>> start_and_signal(
+  [[nodiscard]] std::future<outcome<bool>> start_and_signal(
       const durable::run_input_t<Workflow>& input, const Signal& queued,
       const call_options& options = {}) const {
-    return this->template call_encoded<void>(encode_both(input, queued), options);
+    return this->call_start(encode_both(input, queued), options);
   }
-  /// Like start_and_signal(), but replaces a run that has ended. Returns whether a run has begun.
+  /// Like start_and_signal(), but replaces a run that has ended.
   template <class Signal>
   [[nodiscard]] std::future<outcome<bool>> start_again_and_signal(
       const durable::run_input_t<Workflow>& input, const Signal& queued,
       const call_options& options = {}) const {
-    return this->template call_encoded<bool>(
-        durable::encode_start_again(encode_both(input, queued)), options);
+    return this->call_start(durable::encode_start_again(encode_both(input, queued)), options);
   }
   /// This and the next two are rejected before the start and after the end, except for cancelling
   /// a failed run whose steps still run.

@@ -230,6 +230,19 @@ std::optional<option_difference> first_option_difference(const schema& stored, c
   return std::nullopt;
 }
 
+/// The first workflow in both schemas that has this handler only in `marked`.
+std::optional<std::string> first_marked_only_in(const schema& marked, const schema& other,
+                                                std::string_view marker) {
+  for (const auto& [name, actor] : other.actors) {
+    const auto same = marked.actors.find(name);
+    if (same != marked.actors.end() && actor.is_workflow &&
+        same->second.handlers.contains(marker) && !actor.handlers.contains(marker)) {
+      return name;
+    }
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::optional<std::string> first_difference(const schema& base, std::string base_name,
@@ -257,6 +270,22 @@ error check_compatible(const schema& stored, const schema& own, removals rule) {
                  "app " + own.app + ": " + difference + "; " + std::string(fix),
                  {}};
   };
+  // The comparisons below would reject these two as well, but name only the marker.
+  if (own.version > stored.version) {
+    if (const auto name = first_marked_only_in(stored, own, "troupe_rules_8")) {
+      return failure("workflow " + *name + " follows newer rules for undoing in " + stored_name +
+                         " than this worker's SDK knows",
+                     "upgrade the SDK, or activate the earlier version");
+    }
+  } else if (own.version == stored.version) {
+    if (const auto name = first_marked_only_in(own, stored, "troupe_cancellation_strict")) {
+      return failure("workflow " + *name + " has an earlier cancellation rule in " + stored_name +
+                         ", but all new runs are strict",
+                     "move its compensation from catch blocks into undo steps, as the changelog "
+                     "shows, and give the app a version above " +
+                         std::to_string(stored.version));
+    }
+  }
   if (own.version >= stored.version) {
     const schema_comparison kept(stored, stored_name, own, own_name, rule);
     if (kept.difference()) {

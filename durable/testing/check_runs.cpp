@@ -32,9 +32,13 @@ run_state replayed(const app_definition& app, const actor_definition& type,
   }
   detached_backend backend(app.schema, exported.at("key").get<std::string>(), std::move(tables));
   auto state = decode_or_fail<run_state>("the run", bytes_in(exported, "stored"));
-  if (run_phase::is_final(state.phase)) return state;
-  // The timer replays a run that awaits nothing. The waiting signals are not in the export.
   journal recorded(state.journal.view(), &backend);
+  if (run_phase::is_final(state.phase)) {
+    // Its parent may still ask a held child to undo itself, which replays it.
+    if (state.phase != run_phase::completed || !recorded.header().has(run_mark::held)) return state;
+    state.phase = run_phase::running;
+  }
+  // The timer replays a run that awaits nothing. The waiting signals are not in the export.
   recorded.header().awaited.clear();
   recorded.header().waiting.clear();
   auto field = recorded.save();

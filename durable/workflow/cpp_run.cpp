@@ -101,6 +101,7 @@ void cpp_run::conclude(const replay& pass, pass_result result) {
     store_progress(backend_, pass.progress_value());
   }
   header.awaited = std::move(result.awaited);
+  for (const auto number : pass.stopped_children()) give_up_child(number);
   const bool has_returned = result.how == end::completed || result.how == end::restarted;
   if (has_returned && undo_if_work_is_lost()) return;
   if (result.how == end::restarted && refuses_restart(pass.has_undo_steps())) return;
@@ -120,24 +121,38 @@ void cpp_run::conclude(const replay& pass, pass_result result) {
       return prepare_repair(pass, result.has_diverged);
     case end::restarted:
       if (backend_.supports(codec::feature::unread_reports)) report_failures(pass.unread_steps());
+      if (has_rules_8()) report_lost_steps(pass.has_unseen_refusal());
       return begin_again(result.text, store_.is_stopping() || !pass.has_thrown_cancelled());
     case end::failed:
       fail(std::move(result.text));
       prepare_repair(pass, false);
       break;
     case end::completed:
+      if (has_rules_8()) report_lost_steps(pass.has_unseen_refusal());
       complete(result.text);
       break;
   }
-  if (!is_unfinished()) report_failures(pass.unread_steps());
+  if (is_unfinished()) return;
+  auto unread = pass.unread_steps();
+  for (const auto number : has_rules_8() ? pass.steps_in_doubt() : std::vector<step_number>()) {
+    std::erase(unread, number);
+    const auto& request = journal_.step(number).request;
+    backend_.add_dead_letter(request.name, describe_step(number, request) +
+                                               " may have taken effect, and has no undo step");
+  }
+  report_failures(unread);
 }
 
 void cpp_run::report_cancelled(step_number unread) {
   const auto& step = journal_.step(unread);
   const bool has_completed = step.state == step_state::completed;
-  const bool is_unknown = step.has(record_flag::may_have_run) ||
+  // A new leader assumes that any rejected effect may have had an earlier attempt.
+  const bool is_unknown = (step.has(record_flag::may_have_run) && !has_rules_8()) ||
                           (step.state == step_state::uncertain && !step.has_never_run());
   if (!has_completed && !is_unknown) return;
+  const auto* const called =
+      handler_in(backend_.active_schema(), step.request.type, step.request.name);
+  if (step.request.kind == step_kind::call && called != nullptr && called->is_query) return;
   backend_.add_dead_letter(step.request.name,
                            describe_step(unread, step.request) + " was cancelled but " +
                                (has_completed ? "has completed" : "may have run") +
@@ -193,6 +208,10 @@ std::vector<step_number> cpp_run::steps_to_repair() {
 
 bool cpp_run::can_undo() const {
   const auto& totals = journal_.totals();
+  if (has_rules_8() && totals.steps != 0) {  // not if it is stuck in its undo or cleanup steps
+    const auto& last = journal_.step(totals.steps);
+    return !last.has(record_flag::undo_step) || last.state == step_state::completed;
+  }
   return totals.options == stop_options || (totals.stuck && totals.stuck->has(record_flag::undoes));
 }
 
@@ -208,6 +227,8 @@ void cpp_run::continue_run(bool undoes) {
   auto named = steps_to_repeat();
   if (undoes) {
     keep_stopped_effects(named);
+    std::erase_if(named,
+                  [&](auto number) { return has_rules_8() && is_trouble(journal_.step(number)); });
     for (const auto number : std::exchange(named, {})) store_.repeat_step(number, true);
   }
   set_phase(run_phase::running);
@@ -225,7 +246,10 @@ void cpp_run::continue_run(bool undoes) {
   }
   // Fixed code may have reached another failure, which the operator has not seen.
   if (stuck) {
-    std::erase_if(steps, [&](auto number) { return !std::ranges::binary_search(named, number); });
+    std::erase_if(steps, [&](auto number) {
+      const bool is_unseen_by_code = has_rules_8() && is_trouble(journal_.step(number));
+      return !is_unseen_by_code && !std::ranges::binary_search(named, number);
+    });
   }
   if (pass->repeat_steps(steps, false)) {
     journal_.header().progress = pass->progress();
@@ -238,7 +262,9 @@ void cpp_run::continue_run(bool undoes) {
 std::vector<step_number> cpp_run::dropped_steps(std::size_t count_max) {
   std::vector<step_number> numbers;
   const auto& header = journal_.header();
-  if (header.has(run_mark::undoing) || journal_.cancellation().number != 0) return numbers;
+  // With rules 8, a run has that mark even if it has only waited, and then found nothing to undo.
+  const bool is_undone = header.has(run_mark::undoing) && !has_rules_8();
+  if (is_undone || journal_.cancellation().number != 0) return numbers;
   for (step_number number = 1; number <= journal_.totals().steps; ++number) {
     const auto& step = journal_.step(number);
     if (step.request.kind != step_kind::effect || !step.is_repeatable(false)) continue;
@@ -313,6 +339,11 @@ encoded_outcome cpp_run::respond(const handler_input& response) {
     return unchanged();
   }
   if (code == error_code::ok) return end_step(number, step_state::completed, response.message);
+  if (has_rules_8() && kind != step_kind::effect) {
+    const auto ended = outcome_of(number, response.failure, marks_in(response.message));
+    return end_step(number, ended.how, response.failure.message,
+                    ended.flags | (response.has_thrown ? record_flag::threw : 0));
+  }
   const bool has_facts =
       kind == step_kind::effect && backend_.supports(codec::feature::step_repair);
   const auto facts = has_facts ? failure_facts::decode(response.message) : failure_facts{};
@@ -367,6 +398,10 @@ encoded_outcome cpp_run::end_step(step_number number, step_state how, std::strin
     become_stuck(run_is_full(journal_, "the result of " + step));
   }
   if (!is_unfinished()) report_failures({number});
+  if (has_rules_8() && may_run_function() && !stops_everything() && !is_stopped(number) &&
+      is_trouble(journal_.step(number))) {
+    journal_.header().awaited.clear();  // it ends any wait
+  }
   proceed(record_kind::result, {});
   return save();
 }
@@ -396,7 +431,14 @@ bool cpp_run::is_stopped(step_number number) {
 }
 
 void cpp_run::review_step(step_number number) {
-  if (is_stopped(number)) store_.stop_retries(number);
+  const auto& step = journal_.step(number);
+  const bool precedes_undoing =
+      has_rules_8() && stops_everything() && !step.has(record_flag::undo_step);
+  if (is_stopped(number) || precedes_undoing) store_.stop_retries(number);
+  // An effect without a permit ends at once. The timer continues a run that awaits nothing.
+  if (precedes_undoing && may_run_function() && !journal_.totals().pending.contains(number)) {
+    journal_.header().awaited.clear();
+  }
 }
 
 /// Only the shard's leader knows which effects are between attempts.
@@ -478,6 +520,16 @@ encoded_outcome cpp_run::end_child(const child_message& ended) {
     }
     return save_if_marked();
   }
+  if (has_rules_8()) {
+    const auto failure = ended.is_failed
+                             ? error{error_code::refused, std::string(ended.payload.view()), {}}
+                             : error{};
+    const auto reported = outcome_of(number, failure, marks);
+    const bool has_no_text =
+        undoes_child(journal_.step(number).request) && reported.how == step_state::completed;
+    return end_step(number, reported.how, has_no_text ? std::string_view() : ended.payload.view(),
+                    flags | reported.flags);
+  }
   // An undone child fails with the cancellation, which is the success of the step that undoes it.
   if (undoes_child(journal_.step(number).request) &&
       (!ended.is_failed || ended.payload.view() == cancelled_error)) {
@@ -503,7 +555,7 @@ std::string cpp_run::id_of_child(step_number number) {
 void cpp_run::send_order(const child_link& child, parent_order order) {
   store_.send_to_run(child.type, child.key, cancel_child_name,
                      {.id = std::stoull(child.id),
-                      .parent_key = std::string(order == parent_order::release ? release_word : ""),
+                      .parent_key = std::string(word_of(order)),
                       .is_failed = order == parent_order::terminate});
 }
 
@@ -548,7 +600,7 @@ encoded_outcome cpp_run::answer_parent(const child_message& parent) {
                         .parent_key = has_marks ? std::to_string(run_mark::left_work) : "",
                         .is_failed = true,
                         .payload = raft::bytes(name() + " was deleted")});
-  } else if (!is_unfinished()) {
+  } else if (has_reported()) {
     report_to_parent();
   }
   return unchanged();

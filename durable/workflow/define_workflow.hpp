@@ -91,7 +91,7 @@ void define_signals([[maybe_unused]] actor_definition& actor, list<Signals...> /
 }
 
 template <class W>
-actor_definition define_workflow([[maybe_unused]] cancellation_rule rule_of_app) {
+actor_definition define_workflow() {
   actor_definition actor;
   if constexpr (!has_fields<W>) {
     static_assert(never<W>, "troupe: add TROUPE_FIELDS(type) to this workflow");
@@ -106,8 +106,6 @@ actor_definition define_workflow([[maybe_unused]] cancellation_rule rule_of_app)
                   "troupe: make the workflow's input a struct with TROUPE_FIELDS(type, fields...)");
   } else if constexpr (!is_instance<typename signals_of<W>::type, list>) {
     static_assert(never<W>, "troupe: declare the signals as `using signals = troupe::list<...>;`");
-  } else if constexpr (has_cancellation_rule<W> && !has_constant_cancellation_rule<W>) {
-    static_assert(never<W>, "troupe: declare `cancellation` as static constexpr");
   } else {
     actor = define_run(W::troupe_name());
     actor.event = &type_of<run_event_t<W>>;
@@ -123,13 +121,8 @@ actor_definition define_workflow([[maybe_unused]] cancellation_rule rule_of_app)
     define_internal_handler<W, child_message, &handle_start_child>(actor, start_child_name);
     define_internal_handler<W, child_message, &handle_cancel_child>(actor, cancel_child_name);
     define_internal_handler<W, child_message, &handle_child_ended>(actor, child_ended_name);
-    const auto rule = cancellation_rule_of<W>(rule_of_app);
-    if (rule != cancellation_rule::interrupt) {
-      define_internal_handler<W, void, &handle_wake>(actor, stop_rule_name);
-    }
-    if (rule == cancellation_rule::strict) {
-      define_internal_handler<W, void, &handle_wake>(actor, strict_rule_name);
-    }
+    define_internal_handler<W, void, &handle_wake>(actor, stop_rule_name);
+    define_internal_handler<W, void, &handle_wake>(actor, strict_rule_name);
   }
   return actor;
 }

@@ -88,6 +88,9 @@ replay::replay(run_store& store)
       uncaught_exceptions_(std::uncaught_exceptions()),
       now_ms_(journal_.header().restarted_ms) {
   uses_.reserve(recorded_steps_ + 2);
+  for (step_number number = 1; store_.has_rules_8() && number <= recorded_steps_; ++number) {
+    if (is_trouble(journal_.step(number))) troubled_.push_back(number);
+  }
 }
 
 // ---- the pass ----------------------------------------------------------------------------------
@@ -96,10 +99,12 @@ pass_result replay::run() {
   using end = pass_result::end;
   const auto marked = journal_.mark();
   auto result = call_workflow();
-  const bool is_cut = has_unseen_refusal_ || (has_thrown_cancelled_ && store_.is_strict());
+  const bool is_refused = store_.has_rules_8() ? has_refused_send_ : has_unseen_refusal_;
+  const bool is_cut = is_refused || (has_thrown_cancelled_ && store_.is_strict());
   if (result.how == end::completed && is_cut) result = cancelled_pass();
   const bool ignores_cancellation =
-      result.how == end::stuck || (result.how == end::completed && !has_thrown_cancelled_);
+      result.how == end::stuck ||
+      (result.how == end::completed && !has_thrown_cancelled_ && !store_.has_rules_8());
   if (ignores_cancellation && must_undo()) {
     result = cancelled_pass();
     escaped_.clear();
@@ -162,8 +167,6 @@ pass_result replay::catch_exceptions(const std::function<pass_result()>& code) {
     return code();
   } catch (const end_of_pass&) {
     return {};
-  } catch (const run_cancelled&) {
-    return cancelled_pass();
   } catch (const handler_threw& e) {
     note_escaped(e);
     if (!awaits_fixed_handler(e.step)) return {.how = end::failed, .text = e.what()};
@@ -174,6 +177,8 @@ pass_result replay::catch_exceptions(const std::function<pass_result()>& code) {
     // Clients and parents compare a failed run's error, so its causes only go to the log.
     if (const auto text = with_causes(e); text != e.what()) log("the workflow failed: " + text);
     return {.how = end::failed, .text = e.what()};
+  } catch (const run_cancelled&) {
+    return cancelled_pass();
   } catch (const step_uncertain& e) {
     note_escaped(e);
     if (can_undo_escaped()) return {.how = end::failed, .text = e.what()};
@@ -204,8 +209,12 @@ std::vector<step_number> replay::unread_steps() const {
   std::vector<step_number> unread;
   for (step_number number = 1; number <= uses_.size(); ++number) {
     const auto& use = uses_[number - 1];
-    const bool is_handled =
-        use.is_cancelled ? use.is_read || use.thrown_at != 0 || use.has_undo : use.is_returned;
+    bool is_handled = use.is_returned;
+    if (use.is_given_up) {
+      is_handled = use.has_undo || use.is_undone;
+    } else if (use.is_cancelled && !store_.has_rules_8()) {
+      is_handled = use.is_read || use.thrown_at != 0 || use.has_undo;
+    }
     if (!is_handled) unread.push_back(number);
   }
   return unread;
@@ -288,7 +297,11 @@ step_number replay::start(const std::function<step_number()>& body) {
 void replay::start_held_steps() {
   if (result_) return;
   try {
-    for (const auto& one : std::exchange(held_, {})) start_new_step(one);
+    for (const auto& one : std::exchange(held_, {})) {
+      if (result_) return;
+      start_new_step(one);
+      stop_at_limit(journal_.totals().steps);
+    }
   } catch (const handler_failure& e) {
     result_ = stuck_pass(e.what());
   }
@@ -317,6 +330,7 @@ step_request replay::keep(step_request request) {
 step_number replay::repeat_or_start(const step_request& request, std::int64_t due_ms) {
   if (refuses_steps()) {
     has_unseen_refusal_ = true;
+    has_refused_send_ = has_refused_send_ || request.kind == step_kind::send;
     if (++refused_steps_ > ignored_steps_max) result_ = cancelled_pass();
     return 0;
   }
@@ -338,7 +352,17 @@ step_number replay::repeat_or_start(const step_request& request, std::int64_t du
   }
   time_reads_ = 0;
   uses_.push_back({.progress = progress_, .is_shielded = is_shielded});
+  if (held_.empty()) stop_at_limit(number);
   return number;
+}
+
+/// The function must not go on, or it would use up the reserve that a repair needs.
+void replay::stop_at_limit(step_number number) {
+  const auto& step = journal_.step(number);
+  const bool was_never_sent = step.id == 0;
+  if (!store_.has_rules_8() || !was_never_sent || !is_trouble(step)) return;
+  if (number > recorded_steps_) troubled_.push_back(number);
+  if (blocks_function(number)) result_ = stuck_pass(why_unsuccessful(number));
 }
 
 step_request replay::message_request(step_kind kind, const type_info& actor, std::string_view key,
@@ -450,10 +474,21 @@ step_number replay::effect(const type_info& type, const void* message, const typ
   });
 }
 
+const step_request& replay::request_of(step_number number) const {
+  const auto started = journal_.totals().steps;
+  return number <= started ? journal_.step(number).request : held_[number - started - 1].request;
+}
+
 void replay::undo(step_number undone, const type_info* actor, std::string_view key,
                   const type_info& type, const void* message, bool is_cleanup) {
   if (undone == 0) return;
   start([&] {
+    if (const auto& step = request_of(undone);
+        store_.has_rules_8() && step.kind == step_kind::child && !is_cleanup) {
+      misuse(
+          describe_step(undone, step) +
+          " cannot have an undo step: a child undoes itself; move this undo step into the child");
+    }
     auto request = actor == nullptr ? effect_request(type, type_of<void>())
                                     : message_request(step_kind::call, *actor, key, type);
     const auto arguments = encode_or_fail("the undo step", type, message);
@@ -471,9 +506,7 @@ void replay::cancel(step_number step) {
     if (journal_.form() == journal_form::single_field) {
       misuse("a step's cancel() needs a run that has started at feature level 4");
     }
-    const auto started = journal_.totals().steps;
-    const auto& request =
-        step <= started ? journal_.step(step).request : held_[step - started - 1].request;
+    const auto& request = request_of(step);
     if (request.kind != step_kind::effect) {
       misuse(describe_step(step, request) + " cannot be cancelled, because it is not an effect");
     }
@@ -515,13 +548,17 @@ void replay::restart(const type_info& type, const void* input) {
     // Only this journal can start a step without a permit, or report a cancelled one.
     auto waiting = journal_.totals().pending.first(SIZE_MAX);
     std::erase_if(waiting, [&](auto number) {
-      const bool is_cancelled = number <= uses_.size() && uses_[number - 1].is_cancelled;
+      const bool is_known = number <= uses_.size();
+      // With rules 8, such a step is stopped and awaited after the function's end.
+      if (store_.has_rules_8() && is_known && is_given_up(number)) return true;
+      const bool is_cancelled = is_known && uses_[number - 1].is_cancelled;
       return !is_cancelled && !journal_.step(number).awaits_permit();
     });
     if (!waiting.empty()) {
       result_ = {.awaited = std::move(waiting)};
       return 0;
     }
+    is_restart_exposed_ = shields_ == 0;
     result_ = {.how = pass_result::end::restarted,
                .text = encode_or_fail("the input", type, input)};
     return 0;
@@ -560,6 +597,9 @@ step_number replay::choose(std::span<const step_number> steps) {
   start_held_steps();
   if (result_) leave_function();
   if (steps.empty()) end_pass(stuck_pass("race() got no steps"));
+  for (const auto number : steps) {
+    if (number != 0) uses_[number - 1].is_awaited = true;
+  }
   const bool has_refused = std::ranges::count(steps, 0U) != 0;
   auto first = has_refused ? first_result{} : first_result_of(steps);
   const auto cancelled_at = journal_.cancellation().number;
@@ -576,6 +616,7 @@ step_number replay::choose(std::span<const step_number> steps) {
     see_cancellation();
     return 0;
   }
+  stop_at_trouble(std::max(first.place, last_consumed_));
   if (first.step == 0) {
     std::vector awaited(steps.begin(), steps.end());
     std::ranges::sort(awaited);
@@ -586,9 +627,23 @@ step_number replay::choose(std::span<const step_number> steps) {
     const auto index = static_cast<std::uint64_t>(first.signal - journal_.signals().data());
     journal_.append({.kind = record_kind::take, .step = first.step, .number = index + 1});
   }
+  if (store_.has_rules_8() && hides_outcome(first.step)) return 0;
   uses_[first.step - 1].is_returned = true;
   consume(journal_.step(first.step).place);
   return first.step;
+}
+
+/// Not even race() may return such a step, because the function could take that for its success.
+bool replay::hides_outcome(step_number number) {
+  const auto& step = journal_.step(number);
+  // A wait has returned it before a repeat, so the replay must too. read() decides then.
+  if (step.place.number != step.ended.number) return false;
+  if (is_ended_by_cancellation(number)) {
+    see_cancellation();
+    return true;
+  }
+  if (is_trouble(step)) end_pass(stuck_pass(why_unsuccessful(number)));
+  return false;
 }
 
 /// A sleep or signal that has failed at the limit must not look as if it had ended.
@@ -626,7 +681,9 @@ bool replay::wait_for(step_number step, std::chrono::milliseconds time) {
 
 void replay::read(step_number step, const type_info& type, void* value) {
   const auto& recorded = journal_.step(step);
-  if (recorded.state == step_state::pending) end_pass({.awaited = {step}});  // it is being retried
+  const bool is_retried = recorded.state == step_state::pending;
+  stop_at_trouble(is_retried ? UINT32_MAX : recorded.ended.number);
+  if (is_retried) end_pass({.awaited = {step}});
   consume(recorded.ended);
   if (is_ended_by_cancellation(step)) {
     see_cancellation();

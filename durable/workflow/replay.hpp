@@ -37,6 +37,14 @@ struct pass_result {
 inline thread_local bool logs_cancellations = false;
 inline constexpr std::string_view cancellation_line = "the function gets its cancellation";
 
+/// Whether a step can change something, and so may need undoing.
+bool does_work(const step_request& request);
+/// Whether a step has taken effect, or may have.
+bool needs_undoing(const journal_step& step);
+/// Whether a step has ended with neither a value, a rejection nor a limit that its program has set.
+/// With rules 8, the function never sees that outcome, because it might act on a mere outage.
+bool is_trouble(const journal_step& step);
+
 /// The functions behind troupe::workflow and troupe::step.
 class replay {
  public:
@@ -71,6 +79,15 @@ class replay {
   [[nodiscard]] const std::string& progress_value() const { return progress_value_; }
   /// Those that no wait has returned, and cancelled ones that were neither read nor undone.
   [[nodiscard]] std::vector<step_number> unread_steps() const;
+  /// With rules 8, in a run that is undone: those that may have taken effect unnoticed, and have no
+  /// undo step.
+  [[nodiscard]] std::vector<step_number> steps_in_doubt() const;
+  /// The children that the function has given up on, unless an earlier pass has recorded that.
+  [[nodiscard]] const std::vector<step_number>& stopped_children() const {
+    return stopped_children_;
+  }
+  /// Whether a cancellation has kept a step from starting, and no wait has thrown since.
+  [[nodiscard]] bool has_unseen_refusal() const { return has_unseen_refusal_; }
 
   [[nodiscard]] const std::string& key() const { return store_.backend.key(); }
   [[nodiscard]] std::uint32_t version() const { return store_.state.version; }
@@ -117,6 +134,10 @@ class replay {
     bool is_read = false;       ///< the function has got its value
     bool is_cancelled = false;  ///< by step::cancel()
     bool has_undo = false;      ///< or a cleanup step
+    bool is_awaited = false;    ///< a wait has included it
+    // These two are set only with rules 8, after the function's end.
+    bool is_given_up = false;
+    bool is_undone = false;  ///< its child has undone itself when asked
     /// How many steps had started when it first threw; 0 if it has not.
     std::size_t thrown_at = 0;
   };
@@ -150,6 +171,9 @@ class replay {
   /// Calls `body` unless the pass has ended. Returns 0 then.
   step_number start(const std::function<step_number()>& body);
   step_number repeat_or_start(const step_request& request, std::int64_t due_ms = 0);
+  void stop_at_limit(step_number number);
+  /// Also of a step that is held.
+  [[nodiscard]] const step_request& request_of(step_number number) const;
   /// Copies the parts that do not belong to the app.
   step_request keep(step_request request);
   /// These two check a request, and return it without its arguments.
@@ -160,6 +184,9 @@ class replay {
   [[nodiscard]] first_result first_result_of(std::span<const step_number> steps) const;
   /// Returns 0 if the wait must throw the cancellation.
   step_number choose(std::span<const step_number> steps);
+  /// With rules 8. Returns true if the wait must throw the cancellation instead, and ends the pass
+  /// if the step has met trouble.
+  bool hides_outcome(step_number number);
   void throw_if_failed_wait(step_number number);
   void consume(const arrival& arrived);
   [[noreturn]] void end_pass(pass_result result);
@@ -185,6 +212,15 @@ class replay {
   [[nodiscard]] bool can_undo_escaped() const;
   /// Whether the journal says that a cancellation undoes the run from here, or from earlier.
   [[nodiscard]] bool must_undo() const;
+  /// Whether the step's outcome is trouble, and neither the function nor a cancellation has stopped
+  /// the step.
+  [[nodiscard]] bool blocks_function(step_number number) const;
+  /// Makes the run stuck if such an outcome has arrived before this record.
+  void stop_at_trouble(std::uint32_t before);
+  /// The error of a run that is stuck at this step.
+  [[nodiscard]] std::string why_unsuccessful(step_number number) const;
+  /// Whether `resume` can repeat the step, in a run with rules 8.
+  [[nodiscard]] bool can_resume(step_number number) const;
 
   // In replay_cancellation.cpp.
   static pass_result cancelled_pass();
@@ -218,6 +254,26 @@ class replay {
   void begin_undoing();
   void stop_waiting_effects();
 
+  // In replay_ending.cpp. Each `await_` function ends the pass unless its step has ended.
+  pass_result end_by_rules_8(pass_result ended);
+  /// Whether the function has waited for this work or cancelled it, and not learned what it did.
+  [[nodiscard]] bool is_given_up(step_number number) const;
+  /// Whether a run is undone from here, although its function has returned or restarted.
+  bool is_undo_demanded();
+  /// Also runs the cleanup steps. Returns false if the whole run must be undone instead; the steps
+  /// that it has not taken then remain.
+  bool undo_given_up_steps();
+  pass_result undo_run(pass_result failed);
+  /// Whether there is something to undo or to clean up. The step has ended.
+  [[nodiscard]] bool is_due(const undo_step& undo) const;
+  /// Returns whether it has undone anything, other than by a cleanup step.
+  bool take_undo(const undo_step& undo);
+  void await_end(step_number number);
+  /// The engine ends this sleep when nothing runs that could follow an undo step.
+  void await_stillness();
+  /// Any other outcome makes the run stuck.
+  void await_success(step_number number);
+
   run_store& store_;
   journal& journal_;
   const std::size_t recorded_steps_;
@@ -239,11 +295,16 @@ class replay {
   bool has_function_ended_ = false;  ///< only undo and cleanup steps can follow
   std::string progress_value_;
   std::string error_while_undoing_;
-  std::vector<undo_step> undos_;     ///< and cleanup steps
-  std::size_t shields_ = 0;          ///< the scopes that the function is in
-  bool has_unseen_refusal_ = false;  ///< of a step, since the last run_cancelled
-  bool can_escape_ = false;          ///< see escape.hpp
-  bool is_throwing_ = false;         ///< a wait has thrown, and no step has started since
+  std::vector<undo_step> undos_;       ///< and cleanup steps
+  std::size_t shields_ = 0;            ///< the scopes that the function is in
+  bool has_unseen_refusal_ = false;    ///< of a step, since the last run_cancelled
+  bool has_refused_send_ = false;      ///< it would have thrown, but a destructor may send
+  bool is_restart_exposed_ = false;    ///< the function has restarted outside a shield
+  std::vector<step_number> troubled_;  ///< with rules 8; see is_trouble()
+  std::vector<step_number> stopped_children_;
+  step_number failed_final_step_ = 0;  ///< the undo or cleanup step at which the run is stuck
+  bool can_escape_ = false;            ///< see escape.hpp
+  bool is_throwing_ = false;           ///< a wait has thrown, and no step has started since
   // These end loops that would never wait.
   std::size_t cancellation_errors_ = 0;
   std::size_t refused_steps_ = 0;

@@ -1,4 +1,5 @@
-// The parts of a replay that stop a cancelled function or step, and run undo and cleanup steps.
+// The parts of a replay that stop a cancelled function or step, and that run the undo and cleanup
+// steps of a journal from before rules 8.
 #include <algorithm>
 #include <array>
 #include <ranges>
@@ -16,6 +17,13 @@ namespace {
 /// A function that catches this many does not mean to stop.
 constexpr std::size_t cancellation_errors_max = 100;
 
+/// Under the rule `interrupt`, code may catch a cancellation as either.
+struct interruption : step_failed, run_cancelled {
+  interruption() : step_failed(std::string(cancelled_error)) {}
+};
+
+}  // namespace
+
 bool does_work(const step_request& request) {
   if (awaits_other_run(request)) return false;
   const auto kind = request.kind;
@@ -26,8 +34,6 @@ bool needs_undoing(const journal_step& step) {
   if (step.state == step_state::failed) return step.has(record_flag::may_have_run);
   return !step.has_never_run();
 }
-
-}  // namespace
 
 pass_result replay::cancelled_pass() {
   return {.how = pass_result::end::failed, .text = run_cancelled().what()};
@@ -56,8 +62,11 @@ bool replay::is_interruptible(std::span<const step_number> steps) const {
 
 bool replay::is_ended_by_cancellation(step_number number) const {
   const auto& recorded = journal_.step(number);
-  return store_.is_stopping() && !uses_[number - 1].is_shielded &&
-         recorded.state == step_state::uncertain &&
+  if (!store_.is_stopping() || uses_[number - 1].is_shielded) return false;
+  if (store_.has_rules_8() && (recorded.state == step_state::abandoned || is_trouble(recorded))) {
+    return true;
+  }
+  return recorded.state == step_state::uncertain &&
          recorded.ended.number > journal_.cancellation().number;
 }
 
@@ -78,7 +87,7 @@ void replay::see_cancellation() {
 void replay::throw_cancellation() {
   is_throwing_ = true;
   if (logs_cancellations) log(cancellation_line);
-  if (!store_.is_stopping()) throw cancelled();
+  if (!store_.is_stopping()) throw interruption();
   if (++cancellation_errors_ > cancellation_errors_max) end_pass(cancelled_pass());
   throw run_cancelled();
 }
@@ -125,6 +134,7 @@ pass_result replay::run_final_steps(pass_result ended) {
     return undo.undone > uses_.size() ||
            (!does_work(journal_.step(undo.undone).request) && !uses_[undo.undone - 1].is_returned);
   });
+  if (store_.has_rules_8()) return end_by_rules_8(std::move(ended));
   const bool has_returned = ended.how == end::completed;
   if (ended.how == end::failed || (has_returned && has_thrown_cancelled_)) {
     return undo_steps(std::move(ended));
@@ -172,6 +182,7 @@ bool replay::has_undo_steps() const {
 }
 
 bool replay::has_left_work() const {
+  if (store_.has_rules_8()) return false;  // such a run is stuck instead
   for (step_number number = 1; number <= journal_.totals().steps; ++number) {
     if (journal_.step(number).has(record_flag::left_work)) return true;
   }
@@ -180,7 +191,8 @@ bool replay::has_left_work() const {
 
 bool replay::runs_after_success(const undo_step& undo) const {
   const auto& use = uses_[undo.undone - 1];
-  return undo.is_cleanup || (use.is_cancelled && !use.is_read);
+  return undo.is_cleanup ||
+         (store_.has_rules_8() ? use.is_given_up : use.is_cancelled && !use.is_read);
 }
 
 /// Recorded cleanup steps must repeat, so the journal says after which of them undoing began. That

@@ -18,6 +18,42 @@ std::string_view causes_of_step(journal& recorded, step_number number) {
 
 }  // namespace
 
+bool is_trouble(const journal_step& step) {
+  if (step.state == step_state::failed) return step.has(record_flag::threw);
+  return step.state == step_state::uncertain &&
+         (step.has(record_flag::unstorable) ||
+          !step.has(record_flag::at_retry_limit | record_flag::at_most_once));
+}
+
+bool replay::blocks_function(step_number number) const {
+  return number <= uses_.size() && !uses_[number - 1].is_cancelled &&
+         !is_ended_by_cancellation(number);
+}
+
+/// Like a cancellation, trouble ends the first wait that nothing has ended before it. So each pass
+/// stops at the same place, whatever has arrived since.
+void replay::stop_at_trouble(std::uint32_t before) {
+  for (const auto number : troubled_) {
+    if (!blocks_function(number) || journal_.step(number).ended.number > before) continue;
+    end_pass({.how = pass_result::end::stuck, .text = why_unsuccessful(number)});
+  }
+}
+
+std::string replay::why_unsuccessful(step_number number) const {
+  const auto& recorded = journal_.step(number);
+  if (recorded.state == step_state::uncertain) {
+    return error_of(number).append(causes_of_step(journal_, number));
+  }
+  return describe_step(number, recorded.request) + " has not succeeded: " + error_of(number);
+}
+
+/// A child that has left work, or has failed to undo itself, is gone.
+bool replay::can_resume(step_number number) const {
+  const auto& step = journal_.step(number);
+  if (undoes_child(step.request)) return step.has(record_flag::not_begun);
+  return !step.has(record_flag::left_work) && step.is_repeatable(number == failed_final_step_);
+}
+
 std::string replay::error_of(step_number number) const {
   const auto& recorded = journal_.step(number);
   std::string text(journal_.payload_of(number));
@@ -82,6 +118,7 @@ bool replay::has_stopped_run(step_number number, bool is_retry) const {
 
 /// The code may have given up on an earlier step at any wait, and compensated in a later step.
 std::vector<step_number> replay::steps_to_repair(bool is_retry) const {
+  if (failed_final_step_ != 0) return {failed_final_step_};
   std::vector<step_number> steps;
   bool has_cause = false;
   for (step_number number = 1; number <= uses_.size(); ++number) {
@@ -99,14 +136,23 @@ std::vector<step_number> replay::steps_to_repair(bool is_retry) const {
     }
   }
   if (!has_cause) steps.clear();
-  return steps;
+  if (!store_.has_rules_8() || is_retry) return steps;
+  step_set all;
+  for (const auto number : steps) all.insert(number);
+  for (const auto number : troubled_) {
+    if (blocks_function(number)) all.insert(number);
+  }
+  return all.first(SIZE_MAX);
 }
 
 bool replay::repeat_steps(const std::vector<step_number>& steps, bool is_retry) {
   bool has_repeated = false;
   for (const auto number : steps) {
     const bool has_room = journal_.form() != journal_form::single_field || journal_.has_room(0);
-    if (!has_room || !journal_.step(number).is_repeatable(is_retry)) continue;
+    const bool is_repeatable = store_.has_rules_8() && !is_retry
+                                   ? can_resume(number)
+                                   : journal_.step(number).is_repeatable(is_retry);
+    if (!has_room || !is_repeatable) continue;
     store_.repeat_step(number, uses_[number - 1].is_returned);
     has_repeated = true;
   }
@@ -123,7 +169,7 @@ bool replay::needs_operator(step_number number) const {
 }
 
 bool replay::can_undo_escaped() const {
-  return store_.is_strict() && !escaped_.empty() &&
+  return store_.is_strict() && !store_.has_rules_8() && !escaped_.empty() &&
          std::ranges::all_of(escaped_.first(SIZE_MAX),
                              [&](step_number number) { return uses_[number - 1].has_undo; });
 }

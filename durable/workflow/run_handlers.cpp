@@ -71,8 +71,8 @@ encoded_outcome handle_cancel_child(const run_call& call) {
   run_store store(call);
   cpp_run run(store);
   if (!run.is_child_of(parent.id)) return std::string(encoded_nothing);
-  if (parent.parent_key == release_word) return run.obey(parent_order::release);
-  return run.obey(parent.is_failed ? parent_order::terminate : parent_order::cancel);
+  return run.obey(order_in(parent.parent_key,
+                           parent.is_failed ? parent_order::terminate : parent_order::cancel));
 }
 
 encoded_outcome handle_child_ended(const run_call& call) {

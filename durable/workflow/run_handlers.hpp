@@ -38,10 +38,10 @@ inline constexpr std::string_view wake_name = "troupe_wake";
 inline constexpr std::string_view start_child_name = "troupe_start_child";
 inline constexpr std::string_view cancel_child_name = "troupe_cancel_child";
 inline constexpr std::string_view child_ended_name = "troupe_child_ended";
-/// Never called. It puts cancellation_rule::stop into the schema, so that all replicas begin to use
-/// the rule with the same version, whichever program they run.
+/// These two are never called. Every workflow has both, but a stored schema of 0.6.0 has only the
+/// first for the rule `stop`, and neither for `interrupt`. Such a version keeps its rule for as
+/// long as it is active, so that all replicas agree, whichever program they run.
 inline constexpr std::string_view stop_rule_name = "troupe_cancellation_stop";
-/// Likewise for cancellation_rule::strict, which has both.
 inline constexpr std::string_view strict_rule_name = "troupe_cancellation_strict";
 
 encoded_outcome handle_start(const run_call& call);

@@ -105,7 +105,8 @@ void run_store::start_step(const step_request& request, std::int64_t due_ms, boo
   const auto why = "the run has reached its limit of " + std::to_string(limits.steps_max) +
                    " steps or " + std::to_string(limits.bytes_max) + " bytes; restart it earlier";
   journal.append({.kind = record_kind::result,
-                  .flags = record_flag::at_limit,
+                  .flags = record_flag::at_limit |
+                           (has_rules_8() ? record_flag::threw | record_flag::not_begun : 0),
                   .time_ms = backend.now_ms(),
                   .step = number,
                   .how = as_how(step_state::failed),
@@ -149,7 +150,7 @@ void run_store::release_permit(std::string_view limit, std::uint64_t request_id)
 child_message run_store::message_to_child(step_number number, const step_request& request,
                                           const journal_step& earlier) {
   child_message message{.parent_type = std::string(definition.name), .parent_key = backend.key()};
-  if (undoes_child(request) && earlier.id == 0) {
+  if (undoes_child(request) && (earlier.id == 0 || earlier.has(record_flag::not_begun))) {
     message.id = journal.step(undone_step_in(request.arguments)).id;
     message.parent_type += start_mark::undoes;
     forget_child(backend, journal.header(), std::to_string(message.id));
@@ -231,7 +232,8 @@ void run_store::cancel_step(step_number number) {
   journal.append({.kind = record_kind::cancellation, .step = number});
   const auto& step = journal.step(number);
   if (step.state != step_state::pending) return;
-  step.request.kind == step_kind::child ? cancel_child(step) : stop_retries(number);
+  if (step.request.kind != step_kind::child) return stop_retries(number);
+  if (!has_rules_8()) cancel_child(step);
 }
 
 void run_store::cancel_child(const journal_step& child) {

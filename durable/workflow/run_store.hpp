@@ -33,13 +33,15 @@ class run_store {
   /// Whether the step's result fits into the journal, with its reserve.
   [[nodiscard]] bool has_room_for_result(std::size_t bytes) const;
   [[nodiscard]] bool is_strict() const { return journal.header().has(run_mark::strict); }
+  [[nodiscard]] bool has_rules_8() const { return journal.header().has(run_mark::rules_8); }
   /// Whether the run was cancelled under the rule `stop` or `strict`.
   [[nodiscard]] bool is_stopping() const {
     return journal.cancellation().number != 0 && journal.totals().options == stop_options;
   }
   /// Of a pending step, if it is an effect. An attempt that is running still reports its outcome.
   void stop_retries(step_number number);
-  /// Records that an effect or child is cancelled, unless an earlier pass has, and stops it.
+  /// Records that a step is cancelled, unless an earlier pass has, and stops it. With rules 8, the
+  /// engine stops a child instead.
   void cancel_step(step_number number);
   void cancel_child(const journal_step& child);
   void send_to_run(std::string_view type, std::string_view key, std::string_view handler,

@@ -15,23 +15,6 @@
 
 namespace troupe::durable {
 
-template <class W>
-concept has_cancellation_rule =
-    std::is_same_v<std::remove_cv_t<decltype(W::cancellation)>, cancellation_rule>;
-template <class W>
-concept has_constant_cancellation_rule = requires {
-  typename std::integral_constant<cancellation_rule, W::cancellation>;
-};
-
-template <class W>
-constexpr cancellation_rule cancellation_rule_of([[maybe_unused]] cancellation_rule rule_of_app) {
-  if constexpr (has_cancellation_rule<W>) {
-    return W::cancellation;
-  } else {
-    return rule_of_app;
-  }
-}
-
 /// Marks the declaration, because a workflow may have an unrelated type called `progress`.
 template <class T>
 struct declared_progress : std::type_identity<T> {};

@@ -81,8 +81,7 @@ struct transfer {
 
 // The caller adds the effect handlers.
 inline troupe::app app() {
-  return troupe::app("patterns", {.cancellation = troupe::cancellation_rule::strict})
-      .workflows<parcel, order, subscription, transfer>();
+  return troupe::app("patterns").workflows<parcel, order, subscription, transfer>();
 }
 
 }  // namespace workflow_patterns

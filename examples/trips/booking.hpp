@@ -16,7 +16,6 @@ struct release { std::string what, trip;           TROUPE_FIELDS(release, what, 
 struct booking {
   TROUPE_FIELDS(booking)
   using signals = troupe::list<approve>;
-  static constexpr auto cancellation = troupe::cancellation_rule::strict;
 
   static std::string run(troupe::workflow& w, const trip& t) {
     for (const char* what : {"flight", "hotel"}) {

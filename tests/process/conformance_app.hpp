@@ -121,8 +121,8 @@ struct approval : approvable {
       const auto answer = w.signal<approve>().get_for(milliseconds{in.timeout_ms});
       if (!answer) return "timed out";
       return answer->ok ? "approved" : "denied";
-    } catch (const troupe::cancelled&) {
-      w.effect(undo{}).get();
+    } catch (const troupe::run_cancelled&) {
+      w.shielded([&] { w.effect(undo{}).get(); });
       throw;
     }
   }
@@ -199,15 +199,11 @@ struct loop {
 
 // ---- scenarios ---------------------------------------------------------------------------------
 
-struct scenario : approvable {
-  static constexpr auto cancellation = troupe::cancellation_rule::stop;
-};
-
 inline void work_undoably(workflow& w, const files& in, const std::string& name) {
   w.effect(work{in.path, name}).undo(work{in.path, "undo_" + name}).get();
 }
 
-struct saga : scenario {
+struct saga : approvable {
   TROUPE_NAMED_FIELDS(saga, "Saga")
   static std::string run(workflow& w, const files& in) {
     for (const char* name : {"a", "b"}) work_undoably(w, in, name);
@@ -216,7 +212,7 @@ struct saga : scenario {
   }
 };
 
-struct stubborn : scenario {
+struct stubborn : approvable {
   TROUPE_NAMED_FIELDS(stubborn, "Stubborn")
   static std::string run(workflow& w, const files& in) {
     work_undoably(w, in, "a");
@@ -230,7 +226,7 @@ struct stubborn : scenario {
   }
 };
 
-struct shield : scenario {
+struct shield : approvable {
   TROUPE_NAMED_FIELDS(shield, "Shield")
   static std::string run(workflow& w, const files& in) {
     const auto clean_up = [&] {
@@ -248,14 +244,14 @@ struct shield : scenario {
   }
 };
 
-struct family : scenario {
+struct family : approvable {
   TROUPE_NAMED_FIELDS(family, "Family")
   static std::string run(workflow& w, const files& in) {
     return w.child<saga>(w.key() + ".child", in).get();
   }
 };
 
-struct branches : scenario {
+struct branches : approvable {
   TROUPE_NAMED_FIELDS(branches, "Branches")
   static std::string run(workflow& w, const files& in) {
     std::vector open{w.effect(work{in.path, "a"}), w.effect(work{in.path, "b"})};
@@ -272,12 +268,12 @@ struct branches : scenario {
   }
 };
 
-struct single : scenario {
+struct single : approvable {
   TROUPE_NAMED_FIELDS(single, "Once")
   static std::string run(workflow& w, const files& in) { return w.effect(once{in.path}).get(); }
 };
 
-struct limited : scenario {
+struct limited : approvable {
   TROUPE_NAMED_FIELDS(limited, "Limited")
   static std::string run(workflow& w, const files& in) {
     const troupe::step_limit limit{"tests", 1, w.key()};
@@ -288,7 +284,7 @@ struct limited : scenario {
   }
 };
 
-struct buggy : scenario {
+struct buggy : approvable {
   TROUPE_NAMED_FIELDS(buggy, "Buggy")
   static std::string run(workflow& w, const files& in) {
     work_undoably(w, in, "a");

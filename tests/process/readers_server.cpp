@@ -41,15 +41,14 @@ struct order {
   static void run(troupe::workflow& w, const route& taken) {
     if (taken.way == "stuck") fail();
     if (taken.way == "retrying") w.effect(mail{}).get();
-    if (taken.way == "uncertain") w.effect(charge{}).undo(refund{}).get();
     if (taken.way == "rejected") static_cast<void>(w.call<cart>("a", buy{}).get());
     if (taken.way == "parent") w.child<order>("child", route{"uncertain"}).get();
-    if (taken.way != "thrown") return;
+    if (taken.way == "thrown") w.call<cart>("a", pay{}).get();
+    if (taken.way != "uncertain") return;
     try {
-      w.call<cart>("a", pay{}).get();
-    } catch (const troupe::step_failed&) {
-      w.effect(refund{}).get();
-      throw;
+      w.effect(charge{}).undo(refund{}).get();
+    } catch (const troupe::step_uncertain& e) {
+      throw troupe::step_failed(e.what());
     }
   }
 };
@@ -79,7 +78,7 @@ int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape)
       "tenant", [](const std::string& name) { return std::make_shared<tenant>(name); },
       troupe::text_form{});
   server.add(
-      troupe::app("vault", {.cancellation = troupe::cancellation_rule::strict})
+      troupe::app("vault")
           .actors<cart>()
           .workflows<order>()
           .effect<charge>([](const charge&, const troupe::attempt&) { fail(); }, {.retries = 0})

@@ -112,7 +112,7 @@ class PublicRoutesTest(ReadersCase):
 class CallersTest(ReadersCase):
     # The phase that each run reaches, and its error for a mere caller.
     RUNS = {"stuck": ("stuck", "the run is stuck" + WITHHELD),
-            "thrown": ("failed", "the handler threw" + WITHHELD),
+            "thrown": ("stuck", "the run is stuck" + WITHHELD),
             "uncertain": ("failed", "step 1 (effect charge) has an unknown outcome" + WITHHELD),
             "parent": ("failed", "step 1 (effect charge) has an unknown outcome" + WITHHELD),
             "rejected": ("failed", "sold out"),

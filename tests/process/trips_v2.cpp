@@ -9,7 +9,6 @@ namespace v2 {
 struct booking {
   TROUPE_FIELDS(booking)
   using signals = troupe::list<approve>;
-  static constexpr auto cancellation = troupe::cancellation_rule::strict;
 
   static std::string run(troupe::workflow& w, const trip& t) {
     if (w.version() >= 2) w.effect(reserve{"car", w.key()}).undo(release{"car", w.key()}).get();

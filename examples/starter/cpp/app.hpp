@@ -45,14 +45,12 @@ struct ship {
 struct order {
   TROUPE_FIELDS(order)
   using signals = troupe::list<confirm>;
-  // A cancelled run starts no further step, and its earlier steps are undone.
-  static constexpr auto cancellation = troupe::cancellation_rule::strict;
 
   /// After a wait this runs again with its steps' recorded results, so I/O belongs in an effect.
   static std::string run(troupe::workflow& w, const purchase& p) {
     w.call<stock>(p.item, take{}).undo<stock>(p.item, add{1}).get();
     const auto confirmed = w.signal<confirm>().get_for(24h);
-    // This fails the run, and the undo step above then returns the item.
+    // Like a cancellation, this fails the run, and the undo step above then returns the item.
     if (!confirmed) throw troupe::step_failed("not confirmed");
     return w.effect(ship{p.item, confirmed->address}).get();
   }

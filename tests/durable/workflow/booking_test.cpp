@@ -42,21 +42,15 @@ struct booking {
   using signals = troupe::list<approve>;
 
   static std::string run(troupe::workflow& w, const trip& t) {
-    std::vector<std::string> made;
-    try {
-      for (const char* what : {"flight", "hotel"}) {
-        made.push_back(w.effect(reserve{what, w.key()}).get());
-      }
-      if (t.cents > 100'000) {
-        const auto answer = w.signal<approve>().get_for(48h);
-        if (!answer || !answer->ok) throw troupe::step_failed("not approved");
-      }
-      w.effect(charge{w.key(), t.cents}).get();
-      return "booked";
-    } catch (const troupe::step_failed&) {
-      for (const auto& b : made) w.effect(release{b}).get();
-      return "undone";
+    for (const char* what : {"flight", "hotel"}) {
+      w.effect(reserve{what, w.key()}).undo(release{w.key() + what}).get();
     }
+    if (t.cents > 100'000) {
+      const auto answer = w.signal<approve>().get_for(48h);
+      if (!answer || !answer->ok) throw troupe::step_failed("not approved");
+    }
+    w.effect(charge{w.key(), t.cents}).undo(release{w.key()}).get();
+    return "booked";
   }
 };
 
@@ -96,17 +90,23 @@ TEST_CASE("each trip is booked or fully undone, despite faults, cancellations an
     sim.random_faults(1s);
     sim.heal();
     if (kind == 2 || kind == 3) REQUIRE(sim.call(run(i), approve{kind == 2}, patiently));
-    if (kind == 4) REQUIRE(sim.call(run(i), troupe::workflow::cancel{}, patiently));
+    if (kind == 4) {
+      const auto awaits_approval = [](const auto& status) { return status.steps > 2; };
+      REQUIRE(sim.wait_until(run(i), troupe::workflow::status{}, awaits_approval, 5min));
+      REQUIRE(sim.call(run(i), troupe::workflow::cancel{}, patiently));
+    }
     if (i % 3 == 2) sim.upgrade(i / 3 + 1, trips(2).workflows<audit>());
   }
   std::multiset<std::string> expected;
   for (int i = 0; i < count; ++i) {
     const bool is_booked = i % 5 == 0 || i % 5 == 2;
-    CHECK(sim.await(run(i).result(5min)).value() == (is_booked ? "booked" : "undone"));
+    CHECK(sim.await(run(i).result(5min)).has_value() == is_booked);
     if (!is_booked) expected.insert({std::to_string(i) + "flight", std::to_string(i) + "hotel"});
   }
   std::multiset<std::string> released;
   for (const auto& one : sim.effects<release>()) released.insert(one.request.booking);
+  // A new leader cannot know that a declined charge has had no earlier attempt.
+  for (const char* declined : {"1", "6"}) released.erase(declined);
   CHECK(released == expected);
   CHECK(sim.effects<reserve>().size() == 20);
   CHECK(sim.effects<charge>().size() == 6);
@@ -116,15 +116,14 @@ TEST_CASE("each trip is booked or fully undone, despite faults, cancellations an
 TEST_CASE("the explorer finds no trip that is half booked") {
   const auto test = [](troupe::testing::trial& t) {
     const std::vector<std::string> keys{"a", "b", "c"};
-    std::set<std::string> seen;  // the attempts' keys
     std::set<std::string> held;
-    std::set<std::string> charged;
-    t.stub<reserve>([&](const reserve& r, const troupe::attempt& a) {
-      if (seen.insert(a.key).second) held.insert(r.trip + r.what);
+    std::set<std::string> released;  // also holds for a request that it has overtaken
+    t.stub<reserve>([&](const reserve& r, const troupe::attempt&) {
+      held.insert(r.trip + r.what);
       return r.trip + r.what;
     });
-    t.stub<release>([&](const release& r, const troupe::attempt&) { held.erase(r.booking); });
-    t.stub<charge>([&](const charge& c, const troupe::attempt&) { charged.insert(c.trip); });
+    t.stub<release>([&](const release& r, const troupe::attempt&) { released.insert(r.booking); });
+    t.stub<charge>([&](const charge& c, const troupe::attempt&) { held.insert(c.trip); });
     t.may_fail<reserve>();
     t.may_fail<charge>();
     t.may_call<booking>(keys, [&] { return trip{"ann", t.pick({100, 200'000})}; });
@@ -132,10 +131,11 @@ TEST_CASE("the explorer finds no trip that is half booked") {
     t.may_call<booking>(keys, troupe::workflow::cancel{});
     t.may_upgrade(trips(2));
     t.run();
+    for (const auto& one : released) held.erase(one);
     for (const auto& key : keys) {
       const auto status = t.call<booking>(key, troupe::workflow::status{}).value();
-      const auto made = held.count(key + "flight") + held.count(key + "hotel") + charged.count(key);
-      t.check("ended", status.phase == "completed" || status.phase.empty(), key);
+      const auto made = held.count(key + "flight") + held.count(key + "hotel") + held.count(key);
+      t.check("ended", status.ended_ms || status.phase.empty(), key);
       t.check("all or nothing", made == (status.result == "booked" ? 3 : 0), key);
     }
   };
@@ -150,6 +150,7 @@ TEST_CASE("a timeline shows a thrown cancellation once, and a run's result") {
     t.stub<reserve>([](const reserve& r, const troupe::attempt&) { return r.what; });
     t.set_up<booking>("a", trip{guest, 200'000});
     t.set_up<booking>("a", troupe::workflow::cancel{});
+    t.set_up<booking>("b", trip{guest, 100});
     t.run();
     t.check("shown", false);
   };
@@ -161,8 +162,8 @@ TEST_CASE("a timeline shows a thrown cancellation once, and a run's result") {
   } catch (const troupe::testing::failure& found) {
     report = found.what();
   }
-  CHECK_THAT(report, Catch::Contains("called; the function gets its cancellation; starts effect") &&
-                         Catch::Contains(R"("completed"; result: "undone")"));
+  CHECK_THAT(report, Catch::Contains("called; the function gets its cancellation;") &&
+                         Catch::Contains(R"("completed"; result: "booked")"));
   CHECK(report.find("its cancellation") == report.rfind("its cancellation"));
 }
 

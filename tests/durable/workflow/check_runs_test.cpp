@@ -92,6 +92,21 @@ TEST_CASE("check_runs lists a stuck run until its bug is fixed, and runs no step
   CHECK(attempts == 0);
 }
 
+TEST_CASE("check_runs replays a completed child that its parent may still undo") {
+  const auto body = [](workflow& w, const job& input) {
+    if (input.count == 1) return w.effect(echo{"charge"}).undo(echo{"refund"}).get();
+    w.child<scripted>("r", job{"", 1}).get();
+    return w.signal<note>().get().text;
+  };
+  scripted_cluster c(body, 8);
+  REQUIRE(c.sim.call(c.sim.ref<scripted>("parent"), job{}));
+  REQUIRE(c.end() == "completed: charge");
+  const auto line = export_line(c);
+  CHECK(check_text(line).empty());
+  scripted::body = echo_and_wait({"another"});
+  CHECK_THAT(check_text(line), Contains("the code differs"));
+}
+
 TEST_CASE("the pages of a C++ run are those of its first page, unless it has restarted") {
   const auto body = [](workflow& w, const job& input) -> std::string {
     echo_and_wait({"a", "b", "c"}, 600'000)(w, input);

@@ -33,8 +33,6 @@ MISTAKES = {
         "struct s {}; FLOW(RUN using signals = troupe::list<s>;)",
     "give this signal a struct of its own":
         "FLOW(RUN using signals = troupe::list<in>;)",
-    "declare `cancellation` as static constexpr":
-        "FLOW(RUN static inline auto cancellation = troupe::cancellation_rule::stop;)",
     "rename this signal":
         "struct cancel { TROUPE_FIELDS(cancel) }; FLOW(RUN using signals = troupe::list<cancel>;)",
     "add a workflow with workflows<...>()":

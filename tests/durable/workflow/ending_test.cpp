@@ -203,13 +203,14 @@ TEST_CASE("a stuck run undoes its steps once it is cancelled and resumed") {
 }
 
 TEST_CASE("a rejected undo step is reported, and an uncertain one makes the run stuck") {
-  scripted_cluster c([](workflow& w, const job&) -> std::string {
+  const auto body = [](workflow& w, const job&) -> std::string {
     undoable(w, "a").get();
     w.effect(echo{"b"}).undo(echo{"declined"}).get();
     static_cast<void>(undoable(w, "down"));
     w.sleep(1s).get();
     throw step_failed("no");
-  });
+  };
+  scripted_cluster c(body, scripted_app());
   c.down = {"down", "-a"};
   CHECK_THAT(c.start_and_end(), Contains("stuck: step 7 (effect echo) has an unknown outcome"));
   c.down.clear();
@@ -222,7 +223,7 @@ TEST_CASE("a run keeps the rule with which it has started, and `stop` needs leve
   const auto body = [](workflow& w, const job&) {
     try {
       w.sleep(1h).get();
-    } catch (const cancelled&) {
+    } catch (const run_cancelled&) {
     }
     return w.effect(echo{"went on"}).get();
   };

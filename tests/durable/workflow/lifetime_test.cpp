@@ -87,7 +87,7 @@ TEST_CASE("resume retries the effects that started last, but none that the code 
 }
 
 TEST_CASE("resume ends the wait for a child that was deleted, or whose result was purged") {
-  scripted_cluster c([](workflow& w, const job& input) -> std::string {
+  const auto body = [](workflow& w, const job& input) -> std::string {
     if (input.count == 1) return w.signal<note>().get().text;
     const auto purged = w.child<scripted>("purged", job{"", 1});
     const auto healthy = w.child<scripted>("healthy", job{"", 1});
@@ -95,7 +95,8 @@ TEST_CASE("resume ends the wait for a child that was deleted, or whose result wa
     const auto text = purged.get();
     w.effect(echo{text + healthy.get()}).get();
     return deleted.get();
-  });
+  };
+  scripted_cluster c(body, scripted_app());
   using durable::actor_action;
   const auto control = [&](const char* key, actor_action action) {
     c.sim.run_for(1s);
@@ -134,7 +135,7 @@ TEST_CASE("a new version cannot change the variant that names a response") {
 }
 
 TEST_CASE("a stuck run keeps recording, and resume brings it the fix of a new version") {
-  scripted_cluster c([](workflow& w, const job&) {
+  const auto body = [](workflow& w, const job&) {
     const auto slow = w.effect(echo{"slow"});
     const auto nap = w.sleep(1s);
     const send_at_exit guard{w};
@@ -142,7 +143,8 @@ TEST_CASE("a stuck run keeps recording, and resume brings it the fix of a new ve
     nap.get();
     const auto text = slow.get();
     return text + w.signal<note>().get().text;
-  });
+  };
+  scripted_cluster c(body, scripted_app());
   CHECK(c.start_and_end() == "stuck: the workflow threw: a bug");
   c.send(note{" and signalled"});
   c.sim.rolling_upgrade(scripted_app({.version = 2}));
@@ -154,10 +156,11 @@ TEST_CASE("a stuck run keeps recording, and resume brings it the fix of a new ve
 }
 
 TEST_CASE("a run keeps its version if the active one takes another path through its journal") {
-  scripted_cluster c([](workflow& w, const job&) {
+  const auto body = [](workflow& w, const job&) {
     if (w.version() >= 2) w.sleep(1ms).get();
     return w.effect(echo{"a"}).get() + std::to_string(w.version());
-  });
+  };
+  scripted_cluster c(body, scripted_app());
   c.down = {"a"};
   CHECK_THAT(c.start_and_end(), Contains("stuck"));
   c.sim.rolling_upgrade(scripted_app({.version = 2}));
@@ -225,7 +228,10 @@ TEST_CASE("a mistake that the compiler cannot see makes the run stuck with advic
       {[](workflow& w) { w.restart(go{}); }, "pass the workflow's input, a job"},
       {[](workflow& w) { w.race(std::vector<step<void>>()); }, "race() got no steps"},
       {[](workflow& w) { w.effect(echo{}).undo(add{}); }, "add effect<add>(handler)"},
-      {[](workflow& w) { w.effect(echo{"", 2'000'000}).get(); }, "the limit is 1048576"},
+      {[](workflow& w) {
+         w.effect(echo{"", 2'000'000}).get();
+       },
+       "the limit is 1048576"},
       {[](workflow&) { throw 1; }, "the workflow threw"}};
   scripted_cluster c([&](workflow& w, const job& input) -> std::string {
     try {
@@ -244,7 +250,7 @@ TEST_CASE("a mistake that the compiler cannot see makes the run stuck with advic
 TEST_CASE("an effect's handler must return the result that its request declares") {
   const auto wrong = [](const echo&, const attempt&) { return 1; };
   scripted_cluster c([](workflow& w, const job&) { return w.effect(echo{}).get(); },
-                     app("jobs").workflows<scripted>().effect<echo>(wrong));
+                     app("jobs").workflows<interrupting>().effect<echo>(wrong));
   CHECK_THAT(c.start_and_end(), Contains("returns int32, but the request's `result` is string"));
 }
 
@@ -293,7 +299,7 @@ TEST_CASE("at level 3 an input, a signal or a run's result beyond the limit is n
 }
 
 TEST_CASE("restart keeps queued signals and a pending cancellation, and ignores earlier results") {
-  scripted_cluster c([](workflow& w, const job& input) -> std::string {
+  const auto body = [](workflow& w, const job& input) -> std::string {
     if (input.count == 0) {
       static_cast<void>(w.effect(echo{"old"}));
       static_cast<void>(w.sleep(2s));
@@ -303,12 +309,13 @@ TEST_CASE("restart keeps queued signals and a pending cancellation, and ignores 
     const auto fresh = w.effect(echo{"new"});
     try {
       w.sleep(1h).get();
-    } catch (const cancelled&) {
+    } catch (const run_cancelled&) {
       const auto text = fresh.get();
       return text + w.signal<note>().get().text;
     }
     return "woke early";
-  });
+  };
+  scripted_cluster c(body, scripted_app());
   c.down = {"old", "gate", "new"};
   c.send(job{});
   c.send(note{" kept"});

@@ -28,10 +28,6 @@ struct with_unrelated_progress : scripted {
   TROUPE_NAMED_FIELDS(with_unrelated_progress, "scripted")
   using progress = note;
 };
-struct with_interrupt_rule : scripted {
-  TROUPE_NAMED_FIELDS(with_interrupt_rule, "scripted")
-  static constexpr auto cancellation = cancellation_rule::interrupt;
-};
 // NOLINTEND(bugprone-derived-method-shadowing-base-method)
 
 std::string encoded_schema_of(const app& described) {
@@ -59,7 +55,7 @@ TEST_CASE("status and watchers get each progress once, and it outlasts a restart
     w.set_progress(note{"c"});
     w.restart(job{"", 1});
   };
-  scripted_cluster c(body, scripted_app<with_progress>(), at_level(5));
+  scripted_cluster c(body, scripted_app<with_progress>(), at_level(8));
   const auto run = c.sim.ref<with_progress>("r");
   const auto before = c.sim.await(run.read(workflow::status{})).value();
   CHECK_FALSE(before.value.progress.has_value());
@@ -76,7 +72,7 @@ TEST_CASE("status and watchers get each progress once, and it outlasts a restart
 
 TEST_CASE("a new version may add progress, which counts once that version is active") {
   const auto body = [](workflow& w, const job&) { return w.signal<note>().get().text; };
-  scripted_cluster c(body, scripted_app(), at_level(5));
+  scripted_cluster c(body, 8);
   c.send(job{});
   const auto next = scripted_app<reporting_version>({.version = 2});
   c.sim.upgrade(1, next);
@@ -89,30 +85,34 @@ TEST_CASE("a new version may add progress, which counts once that version is act
 }
 
 TEST_CASE("a progress that cannot be stored makes the run stuck, and says why") {
-  const auto end_of = [](const app& tested, const auto& value, int level) {
+  const auto end_of = [](const app& tested, const auto& value) {
     const auto body = [&](workflow& w, const job&) {
       w.set_progress(value);
       return "";
     };
-    return scripted_cluster(body, tested, at_level(level, 1)).start_and_end();
+    return scripted_cluster(body, tested, at_level(8, 1)).start_and_end();
   };
   const auto declared = scripted_app<with_progress>();
-  CHECK_THAT(end_of(scripted_app(), note{}, 5), Contains("using progress"));
-  CHECK_THAT(end_of(declared, go{}, 5), Contains("using progress"));
-  CHECK_THAT(end_of(declared, note{}, 4), Contains("feature level 5"));
-  CHECK_THAT(end_of(declared, note{std::string(20'000, 'x')}, 5), Contains("at most 16384"));
+  CHECK_THAT(end_of(scripted_app<scripted>(), note{}), Contains("using progress"));
+  CHECK_THAT(end_of(declared, go{}), Contains("using progress"));
+  CHECK_THAT(end_of(declared, note{std::string(20'000, 'x')}), Contains("at most 16384"));
 }
 
 TEST_CASE("an unrelated type called progress does not change a workflow's schema") {
   CHECK(encoded_schema_of(scripted_app<with_unrelated_progress>()) ==
-        encoded_schema_of(scripted_app()));
+        encoded_schema_of(scripted_app<scripted>()));
 }
 
-TEST_CASE("an app's cancellation rule applies to the workflows that declare none") {
-  const app_options stops{.cancellation = cancellation_rule::stop};
-  CHECK(encoded_schema_of(scripted_app(stops)) == encoded_schema_of(scripted_app<stopping>()));
-  CHECK(encoded_schema_of(scripted_app<with_interrupt_rule>(stops)) ==
-        encoded_schema_of(scripted_app()));
+TEST_CASE("an app that had an earlier cancellation rule needs a new version") {
+  const auto schema_of = [](const app& described) {
+    return described.definition().value()->schema;
+  };
+  const auto stored = schema_of(GENERATE(true, false) ? scripted_app<stopping>() : scripted_app());
+  CHECK_THAT(check_compatible(stored, schema_of(scripted_app<scripted>())).message,
+             Contains("workflow scripted has an earlier cancellation rule") &&
+                 Contains("a version above 1"));
+  CHECK(check_compatible(stored, schema_of(scripted_app<scripted>({.version = 2}))).code ==
+        error_code::ok);
 }
 
 TEST_CASE("start_and_signal starts a C++ run once, and signals it until it has ended") {
@@ -227,7 +227,7 @@ TEST_CASE("an effect that is cancelled between attempts keeps its causes apart f
       return e.what();
     }
   };
-  const auto patient = app("jobs").workflows<scripted>().effect<echo>(
+  const auto patient = app("jobs").workflows<interrupting>().effect<echo>(
       [](const echo&, const attempt&) { return std::string(); },
       {.retry_delay_min = 1h, .retry_delay_max = 1h});
   scripted_cluster c(body, patient, at_level(5, 1));

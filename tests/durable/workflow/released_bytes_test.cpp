@@ -1,5 +1,6 @@
 // At level 3, a replica must write exactly what one of the release 92343b49 writes.
 #include <catch2/catch.hpp>
+#include <memory>
 #include <string>
 
 #include "codec/checksum.hpp"
@@ -67,7 +68,7 @@ struct flow {
         try {
           while (w.signal<hint>().get_for(1h)) w.sleep(1s).get();
           return "timed out";
-        } catch (const cancelled&) {
+        } catch (const run_cancelled&) {
           return w.effect(task{"ok", 1}).get();
         }
     }
@@ -77,7 +78,12 @@ struct flow {
 TEST_CASE("at level 3, runs write the same bytes as in the last release") {
   const auto defined = app("flows").actors<judge>().workflows<flow>().effect<task>(
       [](const task&, const attempt&) { return std::string(); });
-  shard_test::test_shard s({}, defined.definition().value(), true, 0, codec::group_level::level_3);
+  auto released = std::make_shared<app_definition>(*defined.definition().value());
+  for (const auto marker : {stop_rule_name, strict_rule_name}) {
+    released->actors.at("flow").handlers.erase(std::string(marker));
+    released->schema.actors.at("flow").handlers.erase(std::string(marker));
+  }
+  shard_test::test_shard s({}, released, true, 0, codec::group_level::level_3);
   std::uint64_t written = 0;
   const auto note = [&](const std::string& bytes) {
     written = codec::checksum64(std::to_string(written), bytes);

@@ -8,7 +8,7 @@ namespace troupe::workflow_test {
 
 TEST_CASE("resume repeats a step with at_most_once only if its error has stopped the run") {
   const bool rethrows = GENERATE(true, false);
-  const auto once = app("jobs").workflows<scripted>().effect<echo>(
+  const auto once = app("jobs").workflows<interrupting>().effect<echo>(
       [](const echo&, const attempt&) { return std::string(); }, {.at_most_once = true});
   const auto body = [&](workflow& w, const job&) {
     static_cast<void>(w.effect(echo{"unread"}));
@@ -31,7 +31,7 @@ TEST_CASE("resume repeats a step with at_most_once only if its error has stopped
 }
 
 TEST_CASE("resume does not repeat an unread step with at_most_once that an operator cancelled") {
-  const auto once = app("jobs").workflows<scripted>().effect<echo>(
+  const auto once = app("jobs").workflows<interrupting>().effect<echo>(
       [](const echo&, const attempt&) { return std::string(); },
       {.retries = 100, .at_most_once = true});
   const auto body = [&](workflow& w, const job&) {
@@ -150,7 +150,7 @@ TEST_CASE("from level 5, restart reports an unread failure, also a later one") {
 
 TEST_CASE("from level 5, undoing stops an effect that waits for its type's concurrency") {
   const int level = GENERATE(4, 5);
-  const auto serial = app("jobs").workflows<scripted>().effect<echo>(
+  const auto serial = app("jobs").workflows<interrupting>().effect<echo>(
       [](const echo&, const attempt&) { return std::string(); }, {.concurrency = 1});
   const auto body = [](workflow& w, const job&) -> std::string {
     w.effect(echo{"a"}).undo(echo{"-a"}).get();

@@ -49,12 +49,36 @@ struct scripted {
   static std::string run(workflow& w, const job& input) { return body(w, input); }
 };
 
-/// The same workflow with the other rule.
-struct stopping : scripted {
-  // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): a version of the same type
-  TROUPE_NAMED_FIELDS(stopping, "scripted")
-  static constexpr auto cancellation = cancellation_rule::stop;
+// The same workflow as 0.6.0 has declared it under its earlier rules.
+// NOLINTBEGIN(bugprone-derived-method-shadowing-base-method): versions of the same type
+struct interrupting : scripted {
+  TROUPE_NAMED_FIELDS(interrupting, "scripted")
 };
+struct stopping : scripted {
+  TROUPE_NAMED_FIELDS(stopping, "scripted")
+};
+// NOLINTEND(bugprone-derived-method-shadowing-base-method)
+
+}  // namespace troupe::workflow_test
+
+namespace troupe::durable {
+
+template <>
+inline actor_definition define_workflow<workflow_test::stopping>() {
+  auto defined = define_workflow<workflow_test::scripted>();
+  defined.handlers.erase(std::string(strict_rule_name));
+  return defined;
+}
+template <>
+inline actor_definition define_workflow<workflow_test::interrupting>() {
+  auto defined = define_workflow<workflow_test::stopping>();
+  defined.handlers.erase(std::string(stop_rule_name));
+  return defined;
+}
+
+}  // namespace troupe::durable
+
+namespace troupe::workflow_test {
 
 struct add {
   int amount = 0;
@@ -87,7 +111,8 @@ struct send_at_exit {
   ~send_at_exit() { w.send<tally>(key, add{1}); }
 };
 
-template <class Workflow = scripted>
+/// By default, with the rule that a run can have at every level.
+template <class Workflow = interrupting>
 app scripted_app(const app_options& options = {}) {
   return app("jobs", options)
       .actors<tally>()
@@ -123,8 +148,14 @@ inline testing::simulation_options at_each_level() {
 
 /// The echo of "declined" is rejected, and that of "permanent" throws a permanent_error.
 struct scripted_cluster {
-  explicit scripted_cluster(script body, const app& tested = scripted_app(),
-                            const testing::simulation_options& options = at_each_level())
+  /// Repeats the test with today's rules, and with those of the earliest stored runs.
+  explicit scripted_cluster(script body)
+      : scripted_cluster(std::move(body), GENERATE(3, 4, 5, 8)) {}
+  scripted_cluster(script body, int level)
+      : scripted_cluster(std::move(body), level == 8 ? scripted_app<scripted>() : scripted_app(),
+                         at_level(level)) {}
+  scripted_cluster(script body, const app& tested,
+                   const testing::simulation_options& options = at_each_level())
       : sim(tested, options) {
     scripted::body = std::move(body);
     sim.stub<echo>([this](const echo& e, const attempt&) -> outcome<std::string> {

@@ -255,7 +255,7 @@ TEST_CASE("from level 5, a paused run does not block a limit") {
 }
 
 TEST_CASE("retry-now gives a failing effect one further attempt with the same key") {
-  const auto slow = app("jobs").workflows<scripted>().effect<echo>(
+  const auto slow = app("jobs").workflows<interrupting>().effect<echo>(
       [](const echo&, const attempt&) { return std::string(); },
       {.retry_delay_min = 10min, .retry_delay_max = 10min});
   auto options = at_level(5);
@@ -296,7 +296,7 @@ TEST_CASE("a limit that cannot work makes the run stuck, and says why") {
 }
 
 TEST_CASE("an effect with at_most_once is never repeated, whenever its leader fails") {
-  const auto once = app("jobs").workflows<scripted>().effect<echo>(
+  const auto once = app("jobs").workflows<interrupting>().effect<echo>(
       [](const echo&, const attempt&) { return std::string(); }, {.at_most_once = true});
   std::map<std::string, int> ends;
   for (int delay_ms = 0; delay_ms < 60; delay_ms += 2) {

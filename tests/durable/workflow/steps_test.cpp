@@ -131,17 +131,18 @@ TEST_CASE("a step goes on after its deadline, and a deadline that is not needed 
 }
 
 TEST_CASE("cancellation lets an effect report, and then interrupts one wait") {
-  scripted_cluster c([](workflow& w, const job&) {
+  const auto body = [](workflow& w, const job&) {
     auto seen = w.effect(echo{"slow"}).get_for(1h).value();
     seen += std::to_string(w.call<tally>("t", add{1}).get());
     try {
       w.signal<go>().get();
-    } catch (const cancelled&) {
+    } catch (const run_cancelled&) {
       w.sleep(2s).get();
       seen += " cancelled";
     }
     return seen;
-  });
+  };
+  scripted_cluster c(body, scripted_app());
   c.down = {"slow"};
   c.send(job{});
   c.send(go{});  // a pending cancellation goes before a queued signal
@@ -189,7 +190,7 @@ TEST_CASE("a child returns its result or its error, and needs a free key") {
 }
 
 TEST_CASE("cancellation passes to children, except to those that compensate") {
-  scripted_cluster c([](workflow& w, const job& input) -> std::string {
+  const auto body = [](workflow& w, const job& input) -> std::string {
     if (input.count == 1) return w.signal<go>().get_for(5s) ? "signalled" : "slept";
     const auto before = w.child<scripted>("before", job{"", 1});
     static_cast<void>(w.child<scripted>("stranger", job{"", 1}));  // fails, so it is no child
@@ -197,10 +198,11 @@ TEST_CASE("cancellation passes to children, except to those that compensate") {
     static_cast<void>(w.child<scripted>("pending", job{"", 1}));
     try {
       return before.get();
-    } catch (const cancelled&) {
+    } catch (const run_cancelled&) {
       return w.child<scripted>("after", job{"", 1}).get();
     }
-  });
+  };
+  scripted_cluster c(body, scripted_app());
   c.down = {"slow"};
   REQUIRE(c.sim.call(c.sim.ref<scripted>("stranger"), job{"", 1}));
   c.send(job{});
@@ -318,15 +320,16 @@ TEST_CASE("each line is logged once, although the function runs many times") {
 }
 
 TEST_CASE("an actor can start, signal and cancel a run") {
-  scripted_cluster c([](workflow& w, const job& input) {
+  const auto body = [](workflow& w, const job& input) {
     auto text = input.text + " " + w.signal<note>().get().text;
     try {
       w.sleep(1h).get();
-    } catch (const cancelled&) {
+    } catch (const run_cancelled&) {
       return text;
     }
     return std::string();
-  });
+  };
+  scripted_cluster c(body, scripted_app());
   REQUIRE(c.sim.call(c.sim.ref<tally>("r"), launch{}));
   CHECK(c.end() == "completed: launched by an actor");
 }

@@ -1,4 +1,4 @@
-// The rule `strict`, and the results that were wrong under every rule.
+// The runs that 0.6.0 has begun under its rules `strict` and `stop`.
 #include "tests/durable/workflow/scripted_app.hpp"
 
 namespace troupe::workflow_test {
@@ -14,12 +14,11 @@ struct night_watch {
 };
 
 /// With the default limits on retries, unless `options` has others.
-app ruled_app(cancellation_rule rule = cancellation_rule::strict,
-              const effect_options& options = {}) {
-  return app("jobs", {.workflow_retention = 24h, .cancellation = rule})
-      .actors<tally, night_watch, step_limits>()
-      .workflows<scripted>()
-      .effect<echo>([](const echo&, const attempt&) { return std::string(); }, options);
+app ruled_app(bool is_strict = true, const effect_options& options = {}) {
+  app made("jobs", {.workflow_retention = 24h});
+  made.actors<tally, night_watch, step_limits>();
+  is_strict ? made.workflows<scripted>() : made.workflows<stopping>();
+  return made.effect<echo>([](const echo&, const attempt&) { return std::string(); }, options);
 }
 
 std::string take_payment(workflow& w) {
@@ -45,9 +44,7 @@ TEST_CASE("a strict run that is undone fails, although its function catches the 
     }
     return "paid";
   };
-  scripted_cluster c(body,
-                     ruled_app(is_strict ? cancellation_rule::strict : cancellation_rule::stop),
-                     at_level(7));
+  scripted_cluster c(body, ruled_app(is_strict), at_level(7));
   c.send(job{});
   c.sim.run_for(1min);
   c.send(workflow::cancel{});
@@ -331,7 +328,7 @@ TEST_CASE("an unknown outcome undoes a strict run only at a retry limit of its p
     return w.effect(echo{"ship"}).undo(echo{"recall"}).get();
   };
   const auto options = has_limit ? effect_options{.retries = 2} : effect_options{};
-  scripted_cluster c(body, ruled_app(cancellation_rule::strict, options), at_level(7));
+  scripted_cluster c(body, ruled_app(true, options), at_level(7));
   c.down = {"ship"};
   c.send(job{});
   c.sim.run_for(13h);
@@ -370,7 +367,7 @@ TEST_CASE("signals that a run leaves unread start the next runs, and so does a h
     w.sleep(1min).get();
     return text;
   };
-  scripted_cluster c(body, ruled_app(cancellation_rule::stop), at_level(7));
+  scripted_cluster c(body, ruled_app(false), at_level(7));
   for (const auto* text : {"a", "b", "c"}) {
     REQUIRE(c.sim.await(c.run.start_again_and_signal(job{}, note{text})));
   }
@@ -381,7 +378,7 @@ TEST_CASE("signals that a run leaves unread start the next runs, and so does a h
 }
 
 TEST_CASE("one retry repeats all steps that a failure has dropped") {
-  const auto rule = GENERATE(cancellation_rule::strict, cancellation_rule::stop);
+  const bool is_strict = GENERATE(true, false);
   const auto body = [](workflow& w, const job&) {
     std::vector<step<std::string>> mails;
     for (const std::string page : {"a", "b"}) {
@@ -394,7 +391,7 @@ TEST_CASE("one retry repeats all steps that a failure has dropped") {
     for (const auto& mail : mails) sent += mail.get();
     return sent;
   };
-  scripted_cluster c(body, ruled_app(rule), at_level(7));
+  scripted_cluster c(body, ruled_app(is_strict), at_level(7));
   bool is_empty = true;
   c.sim.stub<echo>([&](const echo& e, const attempt&) -> outcome<std::string> {
     if (is_empty && e.text == "a1") return reject("the account is empty");

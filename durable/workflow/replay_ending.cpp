@@ -1,0 +1,158 @@
+// The parts of a replay that follow the function's end, in a journal with run_mark::rules_8: what
+// it has given up on is stopped, and its undo and cleanup steps run. Earlier journals end in
+// replay_cancellation.cpp.
+#include <algorithm>
+#include <utility>
+
+#include "durable/encoding/value_codec.hpp"
+#include "durable/workflow/replay.hpp"
+
+namespace troupe::durable {
+
+pass_result replay::end_by_rules_8(pass_result ended) {
+  using end = pass_result::end;
+  const bool has_failed = ended.how == end::failed || has_thrown_cancelled_;
+  for (step_number number = 1; number <= uses_.size(); ++number) {
+    auto& use = uses_[number - 1];
+    use.is_given_up = is_given_up(number) && (use.is_cancelled || !has_failed);
+  }
+  if (ended.how == end::failed) return undo_run(std::move(ended));
+  if (has_failed) return undo_run(cancelled_pass());
+  const bool will_be_stuck =
+      ended.how == end::completed && ended.text.size() > run_result_bytes_max;
+  if (will_be_stuck ? !is_undo_demanded() : undo_given_up_steps()) return ended;
+  return undo_run(cancelled_pass());
+}
+
+bool replay::is_given_up(step_number number) const {
+  const auto& use = uses_[number - 1];
+  if (!use.is_awaited && !use.is_cancelled) return false;
+  const auto& step = journal_.step(number);
+  const bool is_rejected =
+      step.state == step_state::failed && !step.has(record_flag::threw | record_flag::may_have_run);
+  const bool is_received = use.is_returned && (step.state == step_state::completed || is_rejected);
+  return does_work(step.request) && !is_received;
+}
+
+/// The record of a demand has no time, unlike that of an operator who cancels a stuck run. A
+/// restart is a wait that lasts until it commits, so a cancellation can still end it.
+bool replay::is_undo_demanded() {
+  const auto is_demand = [&](const resume_point& point) {
+    return point.undoes && point.time_ms == 0 && uses_.size() >= point.steps;
+  };
+  return std::ranges::any_of(journal_.totals().resumes, is_demand) ||
+         (is_restart_exposed_ && store_.is_stopping() && is_cancelled_by_now());
+}
+
+bool replay::undo_given_up_steps() {
+  if (is_undo_demanded()) return false;
+  std::vector<step_number> given_up;
+  for (step_number number = 1; number <= uses_.size(); ++number) {
+    if (uses_[number - 1].is_given_up) given_up.push_back(number);
+  }
+  // If the journal has further steps, the pass has diverged, or an earlier one has done this.
+  for (const auto number : given_up) {
+    if (uses_.size() < recorded_steps_ || journal_.step(number).is_cancelled) continue;
+    store_.cancel_step(number);
+    if (journal_.step(number).request.kind == step_kind::child) stopped_children_.push_back(number);
+  }
+  for (const auto number : given_up) await_end(number);
+  if (std::ranges::any_of(undos_, [&](const undo_step& undo) {
+        return !undo.is_own && uses_[undo.undone - 1].is_given_up && is_due(undo);
+      })) {
+    await_stillness();
+  }
+  for (auto index = undos_.size(); index-- > 0;) {
+    if (!runs_after_success(undos_[index])) continue;
+    if (is_undo_demanded()) return false;
+    await_end(undos_[index].undone);
+    take_undo(undos_[index]);
+    undos_.erase(undos_.begin() + static_cast<std::ptrdiff_t>(index));
+  }
+  return !is_undo_demanded();
+}
+
+/// The engine stops all that still runs once it learns that undoing has begun. A run with nothing
+/// to wait for or to undo just fails, so that `retry` can continue it.
+pass_result replay::undo_run(pass_result failed) {
+  error_while_undoing_ = failed.text;
+  for (const auto& undo : undos_) {
+    if (journal_.step(undo.undone).state == step_state::pending) has_begun_undoing_ = true;
+    await_end(undo.undone);
+    uses_[undo.undone - 1].is_returned = true;  // so its failure needs no report
+  }
+  if (std::ranges::any_of(undos_, [&](const undo_step& undo) { return is_due(undo); })) {
+    has_begun_undoing_ = true;
+    await_stillness();
+  }
+  bool has_undone = false;
+  for (auto index = undos_.size(); index-- > 0;) {
+    has_undone = take_undo(undos_[index]) || has_undone;
+    has_undone = has_undone || journal_.step(undos_[index].undone).has(record_flag::undone);
+  }
+  has_undone_ = has_undone;
+  return failed;
+}
+
+bool replay::is_due(const undo_step& undo) const {
+  const auto& step = journal_.step(undo.undone);
+  if (!undo.is_own) {
+    return step.has(record_flag::held | record_flag::left_work) &&
+           !uses_[undo.undone - 1].is_undone;
+  }
+  return step.request.kind == step_kind::child ? step.state == step_state::completed
+                                               : needs_undoing(step);
+}
+
+/// A child undoes itself before its cleanup steps run, although it was registered first.
+bool replay::take_undo(const undo_step& undo) {
+  bool has_undone = false;
+  const auto step = journal_.step(undo.undone);
+  const bool is_unwanted = has_begun_undoing_ || uses_[undo.undone - 1].is_given_up;
+  if (step.has(record_flag::held) && is_unwanted && !uses_[undo.undone - 1].is_undone) {
+    const auto arguments = encode_value(undo.undone);
+    const step_request request{step_kind::child, undo_child_name, step.request.type,
+                               step.request.key, arguments};
+    const auto asking = start([&] { return repeat_or_start(request); });
+    await_success(asking);
+    uses_[undo.undone - 1].is_undone = true;
+    has_undone = journal_.step(asking).has(record_flag::undone);
+  }
+  if (!undo.is_own || !is_due(undo)) return has_undone;
+  await_success(start([&] { return repeat_or_start(undo.request); }));
+  return has_undone || !undo.is_cleanup;
+}
+
+void replay::await_end(step_number number) {
+  if (journal_.step(number).state == step_state::pending) end_pass({.awaited = {number}});
+}
+
+void replay::await_stillness() {
+  await_success(sleep(std::chrono::milliseconds::zero(), stopping_name));
+}
+
+void replay::await_success(step_number number) {
+  if (result_) leave_function();
+  await_end(number);
+  const auto& step = journal_.step(number);
+  uses_[number - 1].is_returned = true;
+  consume(step.ended);
+  if (step.state == step_state::completed) return;
+  failed_final_step_ = number;
+  end_pass({.how = pass_result::end::stuck, .text = why_unsuccessful(number)});
+}
+
+std::vector<step_number> replay::steps_in_doubt() const {
+  std::vector<step_number> numbers;
+  for (step_number number = 1; has_undone_ && number <= uses_.size(); ++number) {
+    const auto& use = uses_[number - 1];
+    const auto& step = journal_.step(number);
+    if (step.state == step_state::uncertain && !step.has_never_run() && does_work(step.request) &&
+        !use.has_undo && !use.is_given_up && use.thrown_at == 0) {
+      numbers.push_back(number);
+    }
+  }
+  return numbers;
+}
+
+}  // namespace troupe::durable
