@@ -135,20 +135,4 @@ void register_worker_app(node& on, worker_app_request wanted,
   std::make_shared<pending_registration>(on.inside(), std::move(wanted), std::move(done))->start();
 }
 
-void remove_worker_app(node& on, const std::string& name, std::uint64_t registration,
-                       std::function<void(error)> done) {
-  const auto cluster = on.inside().cluster;
-  cluster->catch_up([cluster, name, registration, done = std::move(done)](const error& why) {
-    bool is_current = false;
-    cluster->read([&](const placement::directory& state) {
-      const auto* app = placement::lookup(state.apps, name);
-      is_current = app != nullptr && app->registration == registration;
-    });
-    if (why.code != error_code::ok || !is_current) return done(why);
-    // The directory rejects it only if another worker was first.
-    cluster->propose(placement::remove_app{name}, std::nullopt,
-                     [done](const directory_result& r) { done(r.rejection ? error{} : r.why); });
-  });
-}
-
 }  // namespace troupe::groups

@@ -23,9 +23,4 @@ using registration_result = raft::expected<std::uint64_t, error>;
 void register_worker_app(node& on, worker_app_request wanted,
                          std::function<void(registration_result)> done);
 
-/// Deletes the app with its data, unless `registration` is no longer that of the app. `done` is
-/// called once, on any thread.
-void remove_worker_app(node& on, const std::string& name, std::uint64_t registration,
-                       std::function<void(error)> done);
-
 }  // namespace troupe::groups

@@ -124,7 +124,7 @@ std::optional<early_exit> check_exposure(const program& p, const trouped_options
     if (address.empty() || codec::is_loopback(address)) continue;
     if (options.development) {
       return refuse(named(found, name, address),
-                    "with --development, which may delete data, a node listens on loopback only");
+                    "with --development, a node listens on loopback only");
     }
     if (options.insecure_listen) continue;
     const auto missing = setting_needed(options, name, address);

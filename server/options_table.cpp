@@ -175,8 +175,7 @@ const setting settings[] = {
      toggle<&o::insecure_listen>,
      {.waives_check = true}},
     {addresses, "development", "", "false",
-     "let a worker change its schema without a new version, which may delete the app's data; "
-     "loopback only",
+     "let a worker extend its schema without a new version; loopback only",
      toggle<&o::development>},
 
     {leaders,

@@ -215,15 +215,12 @@ http::server_parts http_parts_of(const std::shared_ptr<node>& running,
   parts.extensions.push_back(http::actors_extension(apps));
   parts.extensions.push_back(http::activity_extension(
       running->inside().others, {options.node_id, parts.requests, apps, running}));
-  const http::app_remover remover = [running](const std::string& name, auto instance, auto done) {
-    groups::remove_worker_app(*running, name, instance, std::move(done));
-  };
   parts.extensions.push_back(http::workers_extension(
       apps,
       [running](const std::string& name, auto shard_count, auto instance, auto done) {
         groups::register_worker_app(*running, {name, shard_count, instance}, std::move(done));
       },
-      options.development ? remover : nullptr));
+      options.development));
   return parts;
 }
 

@@ -68,7 +68,7 @@ struct http_cluster::node_routes {
           if (!open_guard().checks(r)) return pass();
           open_guard().admit(call, need_of(r).value_or(http::access_need{}), std::move(pass));
         });
-    http::workers_extension(apps, registrar, nullptr).add_routes(router, open_guard());
+    http::workers_extension(apps, registrar).add_routes(router, open_guard());
   }
 
   http::router router;

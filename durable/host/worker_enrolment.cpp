@@ -70,7 +70,7 @@ void worker_host::conclude(enrolment& e, const error& why) {
     registrations_.push_front(e.app);
     if (registrations_.size() > registrations_max) registrations_.pop_back();
   }
-  e.done({why, e.outcome.change, e.outcome.needs_reset, e.app});
+  e.done({why, e.outcome.change, e.app});
 }
 
 void worker_host::retry(const std::shared_ptr<enrolment>& e, const error& why,
@@ -132,8 +132,13 @@ void worker_host::change_schema(const std::shared_ptr<enrolment>& e, const schem
   auto difference = first_difference(stored, before, own, after);
   if (!difference) difference = first_difference(own, after, stored, before);
   e->outcome.change = difference.value_or("an option differs from " + before);
-  e->outcome.needs_reset = check_extension(stored, own).code != error_code::ok;
-  e->outcome.needs_reset ? conclude(*e, conflict) : declare_first(e, 0);
+  if (check_extension(stored, own).code == error_code::ok) return declare_first(e, 0);
+  conclude(*e,
+           {error_code::invalid_argument,
+            "the data of app " + own.app + " may not fit the changed schema: " + e->outcome.change +
+                ". Undo this change, or delete all data of the app with: troupectl app remove " +
+                own.app,
+            {}});
 }
 
 /// Only the shards' leaders know whether the app is pinned, and their reply to a take shows it.

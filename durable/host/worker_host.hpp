@@ -29,7 +29,7 @@ namespace troupe::durable {
 struct applicant {
   std::string account{};
   std::string worker{};
-  bool is_running = false;  ///< it has registered before
+  bool is_running = false;      ///< it has registered before
   bool is_development = false;  ///< it may change the schema of the active version
   bool keeps_runs = false;      ///< it may be of an earlier version
 };
@@ -37,7 +37,6 @@ struct applicant {
 struct enrolment_outcome {
   error failure{};
   std::string change{};  ///< if the schema of the active version is changed: the first difference
-  bool needs_reset = false;  ///< instead of that, because the stored data may not fit it
   registration_ptr accepted{};  ///< it may be the one without live runs
 };
 

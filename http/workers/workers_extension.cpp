@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 
-#include "actors/logging.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/host/worker_host.hpp"
 #include "durable/workers/engine_choice.hpp"
@@ -51,7 +50,7 @@ using enrolment_callback =
 struct worker_apps {
   app_source apps;
   app_registrar registrar;
-  app_remover remover;
+  bool is_development;
   const guard* door;
 
   /// `known_as` is the name of the registration if the worker has sent it to another node.
@@ -84,68 +83,26 @@ struct worker_apps {
 };
 using worker_apps_ptr = std::shared_ptr<const worker_apps>;
 
-/// One PUT, until its response.
-struct registration_call {
-  exchange_ptr call;
-  worker_apps_ptr on;
-  std::string name;
-  durable::applicant from;
-  std::string warning{};  ///< about discarded data
-
-  void start() const {
-    on->enroll(name, call->request().body, from, {},
-               [self = *this](const auto& app, const auto& outcome) {
-                 if (outcome.needs_reset) return self.reset(app->instance, outcome.change);
-                 self.respond(app, outcome);
-               });
+response registration_answer(const request& r, const durable::registration_ptr& app,
+                             const durable::enrolment_outcome& outcome) {
+  const auto& why = outcome.failure;
+  if (why.code == troupe::error_code::term_mismatch) {
+    return answer_of(409, "superseded", why.message);
   }
-
-  void respond(const durable::registration_ptr& app,
-               const durable::enrolment_outcome& outcome) const {
-    const auto& why = outcome.failure;
-    if (why.code != troupe::error_code::ok && !warning.empty()) {
-      // A worker would retry, and never learn of it.
-      return call->respond(answer_of(
-          {troupe::error_code::refused, warning + ". Restart this worker: " + why.message, {}}));
-    }
-    if (why.code == troupe::error_code::term_mismatch) {
-      return call->respond(answer_of(409, "superseded", why.message));
-    }
-    if (why.code != troupe::error_code::ok) return call->respond(answer_of(why));
-    nlohmann::ordered_json body{{"registration", app->name()}};
-    if (fidelity_of(call->request()) == durable::fidelity::exact) body["exact_json"] = true;
-    if (parameters query;
-        query.add_form(call->request().query) && query.find("filters_types") == "true") {
-      body["filters_types"] = true;
-    }
-    if (app->has_live_runs) body["live_runs"] = true;
-    if (!warning.empty()) body["warning"] = warning;
-    if (!outcome.change.empty()) {
-      body["warning"] =
-          "this development cluster accepts the changed schema of app " + name +
-          " and keeps its data, but production needs a new version: " + outcome.change;
-    }
-    call->respond(json_answer(body));
+  if (why.code != troupe::error_code::ok) return answer_of(why);
+  nlohmann::ordered_json body{{"registration", app->name()}};
+  if (fidelity_of(r) == durable::fidelity::exact) body["exact_json"] = true;
+  if (parameters query; query.add_form(r.query) && query.find("filters_types") == "true") {
+    body["filters_types"] = true;
   }
-
-  void reset(std::uint64_t instance, const std::string& change) const {
-    const auto app = on->apps.find(name);
-    if (!app) return respond(nullptr, {{troupe::error_code::no_leader, "the app was removed", {}}});
-    app->survey([next = *this, instance, change](const auto& shards) mutable {
-      std::uint64_t count = 0;
-      for (const auto& shard : shards) count += shard.status.actors;
-      next.from.is_development = false;  // at most one reset
-      next.warning = "this development cluster has discarded all data of app " + next.name +
-                     " (actors and runs: " + std::to_string(count) +
-                     "). Production would reject this change: " + change;
-      next.on->remover(next.name, instance, [next](const error& why) {
-        if (why.code != troupe::error_code::ok) return next.call->respond(answer_of(why));
-        actors::log_warning("{}", next.warning);
-        post_aside(next.call, [next] { next.start(); });
-      });
-    });
+  if (app->has_live_runs) body["live_runs"] = true;
+  if (!outcome.change.empty()) {
+    body["warning"] = "this development cluster accepts the changed schema of app " +
+                      app->schema.app +
+                      " and keeps its data, but production needs a new version: " + outcome.change;
   }
-};
+  return json_answer(body);
+}
 
 void register_worker(const exchange_ptr& call, const std::string& name, const worker_apps_ptr& on) {
   const auto& r = call->request();
@@ -155,9 +112,11 @@ void register_worker(const exchange_ptr& call, const std::string& name, const wo
   const durable::applicant from{
       .account = call->user(),
       .worker = std::string(worker.substr(0, durable::worker_name_bytes_max)),
-      .is_development = on->remover != nullptr,
+      .is_development = on->is_development,
       .keeps_runs = query.find("keep_runs") == "true"};
-  registration_call{call, on, name, from}.start();
+  on->enroll(name, r.body, from, {}, [call](const auto& app, const auto& outcome) {
+    call->respond(registration_answer(call->request(), app, outcome));
+  });
 }
 
 // ---- exchanges ---------------------------------------------------------------------------------
@@ -387,11 +346,11 @@ void read_rows(const exchange_ptr& call, const std::string& name, const worker_a
 }  // namespace
 
 extension workers_extension(const app_source& apps, const app_registrar& registrar,
-                            const app_remover& remover) {
+                            bool is_development) {
   extension added;
-  added.add_routes = [apps, registrar, remover](router& routes, const guard& door) {
+  added.add_routes = [apps, registrar, is_development](router& routes, const guard& door) {
     const auto on =
-        std::make_shared<const worker_apps>(worker_apps{apps, registrar, remover, &door});
+        std::make_shared<const worker_apps>(worker_apps{apps, registrar, is_development, &door});
     routes.add("PUT", "/workers/v1/{app}", [on](const exchange_ptr& call, const std::string& name) {
       post_aside(call, [=] { register_worker(call, name, on); });
     });

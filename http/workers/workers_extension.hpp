@@ -16,12 +16,8 @@ using app_registrar =
     std::function<void(const std::string& app, std::uint32_t shard_count, std::uint64_t instance,
                        std::function<void(raft::expected<std::uint64_t, error>)> done)>;
 
-/// Deletes that instance of the app with all its data, unless it is gone already.
-using app_remover = std::function<void(const std::string& app, std::uint64_t instance,
-                                       std::function<void(error)> done)>;
-
-/// Only a development cluster has a `remover`. Its workers may change a schema without a version.
+/// The workers of a development cluster may extend a schema without a new version.
 extension workers_extension(const app_source& apps, const app_registrar& registrar,
-                            const app_remover& remover = {});
+                            bool is_development = false);
 
 }  // namespace troupe::http

@@ -10,6 +10,7 @@ import subprocess
 import tempfile
 import typing
 import unittest
+import urllib.error
 import urllib.request
 
 from cluster import GRPC_OFFSET, LOOPBACK, free_port, is_free
@@ -311,15 +312,21 @@ class LocalTest(unittest.TestCase):
         self.assert_fails(self.launch(), "at least 5 apart")
         self.assertEqual(os.listdir(self.directory), [])
 
-    def test_a_worker_may_change_its_schema(self) -> None:
-        self.start()
-        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        for name in ("Old", "New"):
-            body = json.dumps({"actors": {name: {}}}).encode()
+    def test_a_worker_may_extend_its_schema_but_deletes_no_data(self) -> None:
+        def register(*types: str) -> typing.Any:
+            body = json.dumps({"actors": {name: {} for name in types}}).encode()
             request = urllib.request.Request(self.console + "workers/v1/a", body, method="PUT")
             with direct.open(request, timeout=PATIENCE_S) as response:
-                warning = json.load(response).get("warning")
-        self.assertIn("has discarded all data of app a", warning)
+                return json.load(response)
+
+        self.start()
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        register("Old")
+        self.assertIn("keeps its data", register("Old", "New")["warning"])
+        with self.assertRaises(urllib.error.HTTPError) as rejected:
+            register("Renamed", "New")
+        with rejected.exception as response:
+            self.assertIn(b"troupectl app remove a", response.read())
 
     def test_the_nodes_end_when_it_is_killed(self) -> None:
         self.start().kill()

@@ -1,4 +1,4 @@
-"""A development cluster accepts a changed schema under the same version, and no other does."""
+"""A development cluster accepts an extended schema under the same version, and no other does."""
 
 import unittest
 
@@ -30,7 +30,7 @@ def handle_call(node, registration, key, state):
 
 
 class DevelopmentTest(unittest.TestCase):
-    def test_an_addition_keeps_the_data_and_another_change_discards_it(self):
+    def test_an_addition_keeps_the_data_and_another_change_is_rejected(self):
         cluster = self.enterContext(Cluster(3, flags=["--development"]))
         cluster.start()
         one, two, three = cluster.nodes
@@ -45,12 +45,17 @@ class DevelopmentTest(unittest.TestCase):
             self.assertEqual(handle_call(two, wider["registration"], key, {"count": 2}),
                              {"count": 1, "note": ""})
 
-        # Neither the worker that was replaced nor a new version deletes anything.
         self.assertEqual(register(one, previous=first["registration"], count="int64").status, 400)
         self.assertEqual(register(one, version=2, count="string").status, 400)
 
+        rejected = register(three, count="string")
+        self.assertEqual(rejected.status, 400)
+        self.assertRegex(rejected.json()["message"],
+                         r"Counter.count is int64.*: troupectl app remove shop$")
+        self.assertEqual(handle_call(two, wider["registration"], "a", {})["count"], 2)
+
+        cluster.ctl("app", "remove", "shop", "--yes")
         other = register(three, count="string").json()
-        self.assertRegex(other["warning"], r"discarded .*runs: 4\).*Counter.count is int64")
         self.assertEqual(handle_call(one, other["registration"], "a", {}), {"count": ""})
 
     def test_another_cluster_rejects_both(self):

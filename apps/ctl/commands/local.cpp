@@ -133,7 +133,7 @@ void add_local_command(CLI::App& app, command& selected) {
       "The data directory remembers --nodes and --program.\n"
       "Without a program, runs the server that TROUPED names, or the trouped beside troupectl.\n"
       "The nodes read further settings from TROUPE_ variables.\n"
-      "A worker with an incompatible schema deletes its app's data, unless "
+      "A worker may extend its schema without a new version, unless "
       "TROUPE_DEVELOPMENT=false.\n"
       "The subcommands act on the running local cluster that has --data-dir, --http-port or "
       "--endpoints.");
