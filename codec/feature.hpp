@@ -104,6 +104,13 @@ enum class feature : std::uint8_t {
   deletion_reports = 7,
   /// A new actor or run deletes the events of the previous one with its key.
   own_events = 8,
+  /// Accepted work is never dropped: a message whose handler throws is retried, a failed send is a
+  /// dead letter, and a shard with too many of those rejects calls.
+  kept_work = 8,
+  /// A start message is delivered at each new version, and not only once.
+  repeated_starts = 8,
+  /// The result of a turn has the time that its handlers saw, so that no later one sees less.
+  turn_times = 8,
 
   // ---- workers ----------------------------------------------------------------------------------
   /// A worker app keeps its earlier versions and who declared them, and an operator can go back.
@@ -179,6 +186,11 @@ enum class feature : std::uint8_t {
   lossless_endings = 7,
   /// A message from a handler can start a run whose key is reused.
   sent_key_reuse = 7,
+  /// A new run is undone only after a rejection or a cancellation, and once nothing runs in its
+  /// tree. Health reports a restart that waits, and held children count as unfinished.
+  workflow_rules = 8,
+  /// A start says whether it has begun a run, and rejects another input also with a signal.
+  start_results = 8,
 
   // ---- accounts ---------------------------------------------------------------------------------
   /// Services and end users can have tokens. A restore ends those of services.

@@ -158,6 +158,8 @@ enum class work_kind : std::uint8_t {
 };
 std::string_view name_of(work_kind kind);
 
+inline constexpr std::string_view async_mark = "async";
+
 /// A queued message, a timer, an effect, or the dead letter that one of them became.
 struct work_item {
   work_kind kind = work_kind::message;
@@ -173,7 +175,7 @@ struct work_item {
   // Only in a dead letter.
   std::uint64_t dead_letter_id = 0;
   std::uint64_t failed_ms = 0;
-  error reason{};
+  error reason{};          ///< also in the first item of an inbox, while its handler throws
   bool can_retry = false;  ///< false if the sender has already received the error
 
   std::string trace{};     ///< see trace_link.hpp
@@ -188,6 +190,8 @@ struct work_item {
   [[nodiscard]] bool has_thrown() const {
     return kind == work_kind::response && can_retry && dead_letter_id == 0;
   }
+  /// From level 8, a call whose client does not wait for the result has async_mark as its tag.
+  [[nodiscard]] bool is_async_call() const { return kind == work_kind::call && tag == async_mark; }
   /// Of a pending effect; see effect_done_command::is_claim.
   [[nodiscard]] bool is_claimed() const { return kind == work_kind::effect && can_retry; }
   /// A request with a deadline, and each response to it, has deadline_mark as its timer_name.
@@ -527,11 +531,11 @@ enum class pause_reason : std::uint8_t {
   by_operator = 1,
   own_sends = 2,   ///< its next handler sends more, and too many of its sends are waiting
   shard_full = 3,  ///< its next handler adds work, and the shard holds too much
-  exception = 4,   ///< never stored; see shard/queues/item_retries.hpp
+  exception = 4,   ///< its next handler has thrown; from level 8, see item_retries.hpp
 };
 inline constexpr std::array pause_reasons{pause_reason::by_operator, pause_reason::own_sends,
-                                          pause_reason::shard_full};
-/// "operator", "own_sends" or "shard_full"; empty for none.
+                                          pause_reason::shard_full, pause_reason::exception};
+/// "operator", "own_sends", "shard_full" or "exception"; empty for none.
 std::string_view name_of(pause_reason reason);
 
 /// The work that waits for one actor or because of it. An actor without any has no such row.
@@ -551,6 +555,11 @@ struct backlog {
   pause_reason pause = pause_reason::none;
   std::uint64_t paused_position = 0;  ///< shard_status::position when the pause began
   std::uint64_t paused_ms = 0;
+
+  /// An actor whose handler throws counts as paused, but that handler runs again by itself.
+  [[nodiscard]] bool runs_nothing() const {
+    return pause != pause_reason::none && pause != pause_reason::exception;
+  }
 };
 
 /// The actors that are paused for one reason. The other fields are those of the longest pause.
@@ -582,11 +591,18 @@ struct backlog_totals {
 /// The unfinished runs of workflows that have one version.
 struct workflow_runs {
   std::uint32_t version = 0;
-  std::uint64_t running = 0;
+  std::uint64_t running = 0;  ///< from level 8, including held children
   std::uint64_t stuck = 0;
 };
 /// Adds that version if it is missing, and keeps `all` sorted.
 workflow_runs& runs_of_version(std::vector<workflow_runs>& all, std::uint32_t version);
+
+/// The runs whose restart has waited long for a child.
+struct waiting_restarts {
+  std::uint64_t count = 0;
+  std::string run{};  ///< TYPE/KEY of the one that was written last; empty if that waits no more
+  std::string why{};  ///< its error, which names the child
+};
 
 /// Requests that wait for a permit.
 struct waiting_requests {
@@ -609,7 +625,7 @@ struct type_pause {
 
 struct shard_status {
   std::uint64_t position = 1;  ///< rises with every entry that writes
-  std::uint64_t now_ms = 0;    ///< the highest stamp
+  std::uint64_t now_ms = 0;    ///< the highest stamp, or time of a finished turn
   std::uint64_t origin = 0;
   std::uint32_t version = 1;              ///< active at the last entry
   std::uint32_t schema_version = 0;       ///< 0 until the first declare_command
@@ -625,7 +641,7 @@ struct shard_status {
   queue_size events{};
   queue_size idempotency_keys{};
   queue_size dead_letters{};
-  std::uint64_t dead_letters_dropped = 0;  ///< over the shard's life, for lack of space
+  std::uint64_t dead_letters_dropped = 0;  ///< for lack of space, below level 8
 
   // The rest keeps its defaults in an app with one shard.
   shard_place place{};
@@ -648,6 +664,8 @@ struct shard_status {
   // From level 5.
   waiting_requests permit_waits{};  ///< at the limits that this shard owns
   std::vector<type_pause> type_pauses{};
+
+  waiting_restarts restart_waits{};  ///< from level 8
 
   restore_mark restore{};  ///< from a row of its own
 

@@ -151,17 +151,21 @@ void fields(auto& f, codec::is<backlog> auto& m) {
   f("paused_ms", m.paused_ms);
 }
 
+void fields(auto& f, codec::is<paused_actors> auto& m) {
+  f("paused count", m.count);
+  f("paused position", m.position);
+  f("paused since_ms", m.since_ms);
+}
+
 void fields(auto& f, codec::is<backlog_totals> auto& m) {
   f("backlog rows", m.rows);
   f("inboxes", m.inboxes);
   f("items_added", m.items_added);
   f("first_turn", m.first_turn);
   f("next_turn", m.next_turn);
-  for (auto& paused : m.pauses) {
-    f("paused count", paused.count);
-    f("paused position", paused.position);
-    f("paused since_ms", paused.since_ms);
-  }
+  f("operator", m.paused(pause_reason::by_operator));
+  f("own_sends", m.paused(pause_reason::own_sends));
+  f("shard_full", m.paused(pause_reason::shard_full));
   f("retry_position", m.retry_position);
   f("undeclared_results", m.undeclared_results);
   f("has_deliveries", m.has_deliveries);
@@ -205,6 +209,11 @@ void fields_from_level(auto& f, codec::is<shard_status> auto& m, bool is_followe
   f("permit_waits", m.permit_waits);
   if (!m.supports(codec::feature::operator_pauses)) return;
   f("type_pauses", m.type_pauses, codec::as::list{UINT32_MAX, "pause", codec::as::tuple{4}});
+  if (!m.supports(codec::feature::kept_work)) return;
+  f("exception", m.backlogs.paused(pause_reason::exception));
+  f("waiting restarts", m.restart_waits.count);
+  f("waiting run", m.restart_waits.run, codec::as::binary{});
+  f("waiting for", m.restart_waits.why, codec::as::binary{});
 }
 
 /// `is_followed`: more is written after it, so no part is left out.

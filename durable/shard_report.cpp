@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "codec/fields.hpp"
+#include "durable/shard/storage/limits.hpp"
 #include "durable/type_pauses.hpp"
 
 namespace troupe::durable {
@@ -103,6 +104,11 @@ shard_report total_of(const std::vector<shard_report>& shards) {
     add_status(total.status, one.status);
   }
   return total;
+}
+
+bool are_dead_letters_full(const shard_status& status) {
+  return status.supports(codec::feature::kept_work) &&
+         status.dead_letters.bytes > shard_limits{}.dead_letter_bytes_max;
 }
 
 void keep_better(std::vector<shard_report>& by_shard, shard_report offered) {

@@ -33,6 +33,9 @@ struct shard_report {
 /// the lowest schema version, the worst clock state and the first problem.
 shard_report total_of(const std::vector<shard_report>& shards);
 
+/// Whether the shard rejects calls until an operator has resolved some of its dead letters.
+[[nodiscard]] bool are_dead_letters_full(const shard_status& status);
+
 /// Keeps a leader's report, or else the one that has applied more. Ignores an unknown shard.
 void keep_better(std::vector<shard_report>& by_shard, shard_report offered);
 

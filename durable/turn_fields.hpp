@@ -2,11 +2,14 @@
 // share (codec/fields.hpp).
 #pragma once
 
+#include <array>
+
 #include "durable/protocol_fields.hpp"
 #include "durable/turns.hpp"
 
 namespace troupe::durable {
 
+/// Without `time_ms`, which ends the record that has the basis.
 void fields(auto& f, codec::is<turn_basis> auto& m) {
   f("actor", m.actor);
   f("first", m.first);
@@ -44,29 +47,39 @@ void fields(auto& f, codec::is<turn> auto& m) {
   f("is_alone", m.is_alone);
 }
 
-/// The rule for a tuple that level 4 has extended by a number, which is left out if it is 0.
-template <class T>
+/// The rule for a tuple that later levels have extended by numbers. Those that are 0 are left out
+/// at its end. `Numbers` returns an array of pointers to them.
+template <class Numbers>
 struct as_extended_tuple {
   std::size_t elements = 0;
-  std::string_view name;
-  std::uint64_t T::*last = nullptr;
+  std::string_view last_name;
 
-  void write(codec::field_writer& w, const T& value) const {
-    w.array(elements + (value.*last != 0 ? 1 : 0));
+  void write(codec::field_writer& w, const auto& value) const {
+    const auto numbers = Numbers{}(value);
+    auto count = numbers.size();
+    while (count > 0 && *numbers.at(count - 1) == 0) --count;
+    w.array(elements + count);
     fields(w, value);
-    if (value.*last != 0) w.integer(value.*last);
+    for (std::size_t i = 0; i < count; ++i) w.integer(*numbers.at(i));
   }
-  void read(codec::field_reader& r, std::string_view field, T& value) const {
-    const auto count = r.array(field, elements + 1);
+  void read(codec::field_reader& r, std::string_view field, auto& value) const {
+    const auto numbers = Numbers{}(value);
+    const auto count = r.array(field, elements + numbers.size());
     if (count < elements) r.require(false, std::string(field) + ": has too few elements");
     fields(r, value);
-    if (count <= elements) return;
-    value.*last = r.integer(name);
-    if (value.*last == 0) r.require(false, std::string(name) + ": must be left out if it is 0");
+    if (count <= elements || !r.ok()) return;
+    for (std::size_t i = 0; i < count - elements; ++i) *numbers.at(i) = r.integer(last_name);
+    if (*numbers.at(count - elements - 1) == 0) {
+      r.require(false, std::string(last_name) + ": must be left out if it is 0");
+    }
   }
 };
 
-inline constexpr as_extended_tuple<turn> as_turn{19, "tables_stamp", &turn::tables_stamp};
+struct numbers_of_turn {
+  auto operator()(auto& m) const { return std::array{&m.tables_stamp, &m.basis.time_ms}; }
+};
+
+inline constexpr as_extended_tuple<numbers_of_turn> as_turn{19, "tables_stamp or time_ms"};
 inline constexpr codec::as::list as_turn_list{read_turns_max, "turn", as_turn};
 
 void fields(auto& f, codec::is<worker_action> auto& m) {

@@ -4,19 +4,31 @@
 
 namespace troupe::durable {
 
+struct numbers_of_result {
+  auto operator()(auto& m) const { return std::array{&m.span}; }
+};
+
+struct numbers_of_finished_turn {
+  auto operator()(auto& m) const { return std::array{&m.basis.time_ms}; }
+};
+
 // The field lists are found by argument-dependent lookup, so they cannot have internal linkage.
 
 void fields(auto& f, codec::is<finished_turn> auto& m) {
   f("basis", m.basis);
   f("lease", m.lease);
-  constexpr as_extended_tuple<item_result> as_result{7, "span", &item_result::span};
+  constexpr as_extended_tuple<numbers_of_result> as_result{7, "span"};
   f("results", m.results, codec::as::list{worker_items_max, "result", as_result});
 }
 
 void fields(auto& f, codec::is<finished_turns> auto& m) {
-  f("turns", m.turns, codec::as::list{entry_results_max, "turn", codec::as::tuple{12}});
+  constexpr as_extended_tuple<numbers_of_finished_turn> as_finished{12, "time_ms"};
+  f("turns", m.turns, codec::as::list{entry_results_max, "turn", as_finished});
   std::size_t results = 0;
-  for (const auto& one : m.turns) results += one.results.size();
+  for (const auto& one : m.turns) {
+    results += one.results.size();
+    f.require(one.basis.time_ms <= action_ms_max, "time_ms: is beyond the year 9999");
+  }
   f.require(results <= entry_results_max, "turns: have too many results");
 }
 

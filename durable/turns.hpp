@@ -39,6 +39,9 @@ struct turn_basis {
   /// Of the state, the tables' stamp and the items' keys. After a rollback, the numbers above can
   /// recur with other contents, and a cursor shows that only if events were lost.
   std::uint64_t digest = 0;
+  /// From level 8, turn::now_ms of an actor's turn. It is the leader's estimate, which no entry has
+  /// yet, so the results raise the shard's time to it.
+  std::uint64_t time_ms = 0;
 
   [[nodiscard]] bool is_of_run() const { return first == first_item_of_run; }
   /// Of a run that the worker already has.
@@ -54,7 +57,7 @@ struct turn_item {
   error failure{};  ///< a response's error
   actor_address sender{};
   std::string caller{};
-  std::string label{};  ///< a timer's name, or a response's tag
+  std::string label{};  ///< a timer's name, or the tag of a response or call
   std::string key{};    ///< the same for every run of this item
   std::uint64_t time_ms = 0;
   std::string trace{};
@@ -126,7 +129,7 @@ enum class result_kind : std::uint8_t {
 
 struct item_result {
   result_kind how = result_kind::returned;
-  error failure{};
+  error failure{};  ///< from level 8, also of a retry after an exception
   std::string value{};
   std::string state{};  ///< empty if it is unchanged
   std::uint64_t retry_ms = 0;

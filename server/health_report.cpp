@@ -34,6 +34,7 @@ health::shard_report health_of_shard(const durable::shard_report& shard) {
       .oldest_outgoing_ms = status.oldest_outgoing_ms,
       .dead_letters = status.dead_letters.count,
       .dead_letters_dropped = status.dead_letters_dropped,
+      .are_dead_letters_full = durable::are_dead_letters_full(status),
       .undeclared_results = status.backlogs.undeclared_results,
       .last_gap_ms = status.last_gap_ms,
       .last_gap_from = status.last_gap_from,
@@ -45,6 +46,10 @@ health::shard_report health_of_shard(const durable::shard_report& shard) {
     if (paused.count != 0) {
       out.pauses[std::string(name_of(reason))] = {paused.count, paused.since_ms};
     }
+  }
+  if (const auto& waits = status.restart_waits; waits.count != 0) {
+    out.pauses[std::string(health::waiting_restart_prefix) + waits.why] = {waits.count, 0,
+                                                                           waits.run};
   }
   for (const auto& pause : status.type_pauses) {
     if (!pause.is_active()) continue;

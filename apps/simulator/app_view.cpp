@@ -73,6 +73,12 @@ node_id app_view::leader_of(const std::string& app, std::uint32_t shard) const {
   return newest == nullptr ? node_id{} : newest->leader;
 }
 
+bool app_view::has_throwing_handler() const {
+  return std::ranges::any_of(shards_, [](const led_shard& one) {
+    return one.status.backlogs.paused(durable::pause_reason::exception).count > 0;
+  });
+}
+
 std::vector<durable::work_item> app_view::timers() const {
   std::vector<durable::work_item> all;
   for (const auto& shard : shards_) {

@@ -19,6 +19,8 @@ class app_view {
   [[nodiscard]] node_id leader_of(const std::string& app, std::uint32_t shard) const;
   /// Whether work is in progress, or waits for a worker that is connected.
   [[nodiscard]] bool is_busy() const { return is_busy_; }
+  /// Whether an actor waits for the retry of a handler that has thrown. That is not being busy.
+  [[nodiscard]] bool has_throwing_handler() const;
   /// Changes with each commit.
   [[nodiscard]] std::uint64_t position() const { return position_; }
   /// With delayed messages. Leaves out those that only delete a finished run.

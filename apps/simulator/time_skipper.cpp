@@ -11,6 +11,9 @@ namespace {
 constexpr std::uint64_t jump_margin_ms = 2'500;
 /// Longer than an election, and than a worker needs to find another node.
 constexpr std::chrono::seconds recovery_time{6};
+/// The pause before a handler's retry is monotonic time, and at most a minute. So that long passes
+/// before and after each jump: the handler may succeed once the test has ended an outage, or later.
+constexpr std::chrono::milliseconds handler_retry_time{61'000};
 constexpr int quiet_intervals_min = 2;
 /// A pause counts from its commit, which a fault may delay.
 constexpr std::chrono::seconds retry_commit_time{30};
@@ -50,7 +53,10 @@ bool time_skipper::skip(std::uint64_t end_ms, bool goes_to_end) {
   const bool has_changed = std::exchange(position_, apps.position()) != position_;
   const bool is_recovering = cluster_.now() < cluster_.last_fault() + recovery_time;
   quiet_intervals_ = has_changed || is_recovering || apps.is_busy() ? 0 : quiet_intervals_ + 1;
+  const bool is_throwing = apps.has_throwing_handler();
+  if (std::exchange(last_end_ms_, end_ms) != end_ms || !is_throwing) steady_since_ = cluster_.now();
   if (quiet_intervals_ < quiet_intervals_min) return false;
+  if (is_throwing && cluster_.now() < steady_since_ + handler_retry_time) return false;
   const auto pending = timers(apps, end_ms);
   auto next_ms = goes_to_end ? end_ms : 0;
   if (!pending.empty()) {
@@ -60,9 +66,11 @@ bool time_skipper::skip(std::uint64_t end_ms, bool goes_to_end) {
     if (is_new && !may_be_retry(first)) ++runs.count;
     next_ms = first.time_ms;
   }
-  if (next_ms > wall_ms(cluster_) + jump_margin_ms) {
-    cluster_.set_wall(std::chrono::milliseconds(next_ms - jump_margin_ms));
-  }
+  const auto margin_ms =
+      jump_margin_ms + (is_throwing ? static_cast<std::uint64_t>(handler_retry_time.count()) : 0);
+  const bool jumps = next_ms > wall_ms(cluster_) + margin_ms;
+  if (jumps) cluster_.set_wall(std::chrono::milliseconds(next_ms - margin_ms));
+  if (jumps || pending.empty()) steady_since_ = cluster_.now();
   return pending.empty();
 }
 

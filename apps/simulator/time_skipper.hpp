@@ -39,6 +39,9 @@ class time_skipper {
 
   http_cluster& cluster_;
   std::uint64_t retries_end_ms_ = 0;
+  // While a handler throws: the `end_ms` of the last call, and since when the time has not jumped.
+  std::uint64_t last_end_ms_ = 0;
+  duration steady_since_{};
   std::uint64_t position_ = 0;
   int quiet_intervals_ = 0;
   int runs_max_ = INT32_MAX;

@@ -310,6 +310,8 @@ class app_check {
                         {"app", "workers", name_}));
     }
     const auto* late = highest(&shard_report::retried_ms, effect_age_ms_max);
+    const auto* thrown = late == nullptr ? nullptr : lookup(late->pauses, std::string("exception"));
+    if (thrown != nullptr && thrown->actor == late->retried_actor) return;  // see check_pauses()
     if (late != nullptr && late->retried_actor != workers_.retried_run) {
       remedy fix("read the workers' logs, and check the service that it calls");
       if (can_be_named(late->retried_actor)) {
@@ -325,7 +327,10 @@ class app_check {
   void check_dead_letters() const {
     const auto letters = total(&shard_report::dead_letters);
     if (letters == 0) return;
-    note(kind_named("dead_letters"), "it has dead letters (" + std::to_string(letters) + ")",
+    const std::string what = total(&shard_report::are_dead_letters_full) == 0
+                                 ? "it has dead letters ("
+                                 : "it rejects calls, because it has too many dead letters (";
+    note(kind_named("dead_letters"), what + std::to_string(letters) + ")",
          remedy().ctl("", {"app", "dead-letters", name_}).say("; then retry or drop them"));
     // This count never falls, so it is a fault only until the remaining letters are resolved.
     if (const auto lost = total(&shard_report::dead_letters_dropped); lost != 0) {
@@ -351,6 +356,17 @@ class app_check {
          fix);
   }
 
+  void note_throwing_handler(const std::string& actor, const std::string& detail,
+                             remedy fix) const {
+    if (can_be_named(actor)) fix.ctl("; to see the error: ", actor_command("show", name_, actor));
+    fix.say("; deploy a fix or repair the service that it calls, and it continues by itself");
+    if (can_be_named(actor)) {
+      fix.ctl("; or discard the actor's inbox: ", actor_command("purge", name_, actor), true);
+    }
+    note_actor(kind_named("paused"), actor,
+               "actors are blocked by a handler that keeps throwing" + detail, fix);
+  }
+
   void check_pauses() const {
     struct pauses {
       std::uint64_t count = 0;
@@ -360,7 +376,7 @@ class app_check {
     std::map<std::string, pauses> by_reason;
     for (const auto& [group, shard] : shards_) {
       for (const auto& [reason, pause] : shard->pauses) {
-        if (pause.count == 0) continue;
+        if (pause.count == 0 || reason.starts_with(waiting_restart_prefix)) continue;
         auto& all = by_reason[reason];
         const auto ms = ms_between(pause.since_ms, shard->cluster_time_ms);
         if (ms >= all.longest_ms) all = {all.count, ms, pause.actor};
@@ -381,6 +397,8 @@ class app_check {
         fix.say("; then resume each");
         if (can_be_named(all.actor)) fix.ctl(": ", actor_command("resume", name_, all.actor));
         note_actor(kind_named("paused"), all.actor, "an operator has paused actors" + detail, fix);
+      } else if (reason == "exception") {
+        if (all.longest_ms > pause_ms_max) note_throwing_handler(all.actor, detail, fix);
       } else if (all.longest_ms > pause_ms_max && longest_without_worker() == nullptr) {
         fix.offer("; deploy a fix and run ", {action::resume_app, {}, name_});
         if (can_be_named(all.actor)) {
@@ -445,6 +463,29 @@ class app_check {
          fix);
   }
 
+  void check_waiting_restarts() const {
+    std::uint64_t count = 0;
+    std::string run;
+    std::string why;
+    for (const auto& [group, shard] : shards_) {
+      for (const auto& [reason, waits] : shard->pauses) {
+        if (!reason.starts_with(waiting_restart_prefix)) continue;
+        count += waits.count;
+        if (!run.empty()) continue;
+        run = waits.actor;
+        why = reason.substr(waiting_restart_prefix.size());
+      }
+    }
+    if (count == 0) return;
+    remedy fix("cancel or terminate a child that never ends, and detach it in the code");
+    fix.ctl(". Each run's error names its child: ",
+            {"workflow", "list", name_, "--phase", "running"});
+    note_actor(kind_named("workflow_waiting"), run,
+               "workflow runs have waited for over an hour to restart (" + std::to_string(count) +
+                   ")" + (run.empty() ? "" : ", such as " + run + ": " + why),
+               fix);
+  }
+
   void check_retried_steps() const {
     if (workers_.retried_ms <= step_retried_ms_max) return;
     const auto& run = workers_.retried_run;
@@ -464,6 +505,7 @@ class app_check {
 
   void check_workflows() const {
     check_stuck_runs();
+    check_waiting_restarts();
     check_retried_steps();
     if (const auto runs = runs_without_support(); !runs.nodes.empty()) {
       const auto version = std::to_string(runs.version);

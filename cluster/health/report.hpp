@@ -82,6 +82,8 @@ struct pause_report {
 };
 /// Starts the reason for a paused type, whose name follows. Alone, it stands for the whole app.
 inline constexpr std::string_view paused_type_prefix = "type ";
+/// Starts the reason for runs whose restart waits for a child. The error of one of them follows.
+inline constexpr std::string_view waiting_restart_prefix = "restart ";
 
 /// Times are cluster times, and 0 means none.
 struct shard_report {
@@ -99,6 +101,7 @@ struct shard_report {
   std::string oldest_effect_error{};
   std::uint64_t dead_letters = 0;
   std::uint64_t dead_letters_dropped = 0;
+  bool are_dead_letters_full = false;  ///< so it rejects calls
   std::uint64_t undeclared_results = 0;
   std::uint64_t last_gap_ms = 0;
   std::uint32_t last_gap_from = 0;

@@ -163,6 +163,10 @@ void fields(auto& f, codec::is<node_report> auto& m) {
   for (auto& [app, workers] : m.workers) {
     f("unserved_types", workers.unserved_types, map_of(as::tuple{2}));
   }
+  if (!codec::supports(level, codec::feature::kept_work)) return;
+  for (auto& [name, app] : m.apps) {
+    for (auto& [group, shard] : app.shards) f("are_dead_letters_full", shard.are_dead_letters_full);
+  }
 }
 
 std::string encode_report(const node_report& report) {

@@ -30,9 +30,9 @@
     return duration;                                                       \
   }
 
-/// Put it in the public part of an actor, to run a message, request, response or timer again if its
-/// handler throws. The pause grows from 100 ms to a minute, and the rest of the inbox waits. A
-/// client's call still gets the error.
+/// A message, response or timer always runs again if its handler throws. The pause grows from
+/// 100 ms to a minute, and the rest of the inbox waits. Put this in the public part of an actor to
+/// do the same for requests. A client's call still gets the error.
 #define TROUPE_RETRY_EXCEPTIONS() static constexpr bool troupe_retries_exceptions = true;
 
 /// Put it in an actor or a workflow, to choose the shard by the part of the key before the first

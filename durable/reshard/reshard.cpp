@@ -190,6 +190,7 @@ class resharding {
         return add_to(put_unique_row(letter.actor, key, value).record.status.dead_letters,
                       size_of(letter));
       }
+      case row_kind::dead_letter_bytes:
       case row_kind::start:
       case row_kind::idempotency_key:
         put_row(owner_in(key), key, value);

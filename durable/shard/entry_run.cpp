@@ -196,6 +196,11 @@ reply entry_run::operator()(const turn_done_command& done) {
   if (!w_.mode.has_workers) return reply::refused("the app has no workers");
   auto sent = decode_turns<finished_turns>(done.turns);
   if (!sent) return failed_reply(std::move(sent).error());
+  // An earlier release cannot decode it, so no replica may apply it.
+  const auto has_time = [](const finished_turn& one) { return one.basis.time_ms != 0; };
+  if (!w_.supports(codec::feature::turn_times) && std::ranges::any_of(sent->turns, has_time)) {
+    return failed_reply(error_code::invalid_argument, "turn: has too many elements");
+  }
   begin_writing();
   for (const auto& one : sent->turns) {
     const bool is_of_run = w_.mode.has_live_runs && one.basis.is_of_run();
@@ -217,6 +222,10 @@ reply entry_run::operator()(const row_type_command& described) {
 reply entry_run::operator()(const reset_time_command& /*reset*/) {
   begin_writing();
   w_.record.status.now_ms = stamp_.time_ms;
+  if (w_.supports(codec::feature::turn_times)) {
+    if (!is_new_epoch_) begin_epoch(w_, codec::checksum64(entry_id_));
+    w_.record.reset_epoch = w_.record.cursor.epoch;
+  }
   return finish_with_status();
 }
 

@@ -124,6 +124,7 @@ class query_run {
     out.backlog = find_backlog(scope_.view, query.actor);
     if (out.backlog) {
       collect(row_key(row_kind::inbox, query.actor), first_inbox_key(*out.backlog));
+      add_error_of_timer(out);
       if (out.backlog->message_bytes > 0) collect(row_key(row_kind::inbox), {}, true);
     }
     collect(row_key(row_kind::outgoing), {});
@@ -172,6 +173,17 @@ class query_run {
   }
 
  private:
+  /// The place of a timer has the error of its handler, but is not shown.
+  void add_error_of_timer(inspect_reply& out) const {
+    if (!out.backlog || out.backlog->pause != pause_reason::exception) return;
+    const auto first = first_in_inbox(scope_.view, *out.backlog);
+    for (auto& item : out.pending) {
+      if (is_place_of_timer(first) && item.kind == work_kind::timer && item.id == first.id) {
+        item.reason = first.reason;
+      }
+    }
+  }
+
   [[nodiscard]] reply list_work(row_kind kind, std::uint64_t from, std::uint32_t limit) const {
     work_reply page{.next = std::max(from, scope_.shard.status.next_id)};
     std::uint64_t bytes = 0;

@@ -41,6 +41,8 @@ void fields(auto& f, codec::is<turn_id> auto& m) {
   f("basis", m.basis);
   f("state_bytes", m.state_bytes);
   f("handlers", m.handlers, codec::as::list{worker_items_max, "handler"});
+  if (!final_part(f, m.basis.time_ms != 0)) return;
+  f("time_ms", m.basis.time_ms, codec::as::at_most{action_ms_max});
 }
 
 namespace {
@@ -86,15 +88,20 @@ class result_reader {
       in.allow({"reject", "code", "span"});
       return {result_kind::rejected, as_final({code_in(in), in.text("reject"), {}})};
     }
+    const auto thrown = [&] {
+      if (in.find("error") == nullptr) return error{};
+      return as_final({error_code::refused, "the handler threw: " + in.text("error"), {}});
+    };
+    if (in.find("retry_ms") != nullptr) {
+      in.allow({"retry_ms", "error", "span"});
+      if (id_.is_query && type_.tables.empty()) in.fail("retry_ms", "is not for a query");
+      return {.how = result_kind::retry,
+              .failure = thrown(),
+              .retry_ms = in.number("retry_ms", 0, retry_ms_max, 0)};
+    }
     if (in.find("error") != nullptr) {
       in.allow({"error", "span"});
-      return {result_kind::failed,
-              as_final({error_code::refused, "the handler threw: " + in.text("error"), {}})};
-    }
-    if (in.find("retry_ms") != nullptr) {
-      in.allow({"retry_ms", "span"});
-      if (id_.is_query && type_.tables.empty()) in.fail("retry_ms", "is not for a query");
-      return {.how = result_kind::retry, .retry_ms = in.number("retry_ms", 0, retry_ms_max, 0)};
+      return {result_kind::failed, thrown()};
     }
     in.allow({"value", "state", "actions", "reject", "error", "retry_ms", "span"});
     item_result out;
@@ -314,6 +321,7 @@ void append_item(std::string& out, const schema& active, const turn& of, const t
     add.pair("error", "code", name_of(item.failure.code), "message", item.failure.message);
   }
   if (kind >= item_kind::call) add.text("caller", item.caller);
+  if (kind == item_kind::call && item.label == async_mark) add.json("async", "true");
   if (!item.sender.type.empty()) {
     add.pair("sender", "type", item.sender.type, "key", item.sender.key);
   }
@@ -368,6 +376,8 @@ void append_turn(std::string& out, const registration& app, const turn& read, fi
     add.text("stamp", hex_of_number(read.tables_stamp));
     add.json("lists_changes", "true");
   }
+  // Only level 8 sets that time, so whichever node gets the results accepts such errors.
+  if (read.basis.time_ms != 0) add.json("retry_errors", "true");
   add.number("timeout_ms", timeout_in(app.timeouts, actor.type));
   add.json("items", "[");
   for (const auto& item : read.items) {

@@ -82,11 +82,13 @@ std::string describe_work(const durable::schema& active, const durable::work_ite
   if (!item.effect_key.empty()) out["effect_key"] = item.effect_key;
   if (const auto parent = durable::parent_in(item.trace)) out["trace_id"] = parent->trace_id;
   if (item.failure.code != error_code::ok) out["error"] = describe_failure(item.failure);
-  if (item.reason.code != error_code::ok) {
+  if (item.dead_letter_id != 0) {
     out["id"] = item.dead_letter_id;
     out["failed_ms"] = item.failed_ms;
     out["reason"] = describe_failure(item.reason);
     out["can_retry"] = item.can_retry;
+  } else if (item.reason.code != error_code::ok) {
+    out["reason"] = describe_failure(item.reason);
   }
   const auto* const type = payload_type(active, item);
   if (type == nullptr) return with_json_member(out, "value", "null");

@@ -93,6 +93,7 @@ nlohmann::ordered_json describe_shard(const durable::hosted_app& app,
   if (!report.node.is_none()) out["node"] = report.node.value();
   out["leads"] = report.is_leading;
   add_report(out, report);
+  out["dead_letters_full"] = durable::are_dead_letters_full(report.status);
   out["last_gap_from"] = nullptr;
   if (report.status.gaps != 0) out["last_gap_from"] = report.status.last_gap_from;
   return out;

@@ -42,9 +42,10 @@ struct worker {
   void on(troupe::context& /*c*/, unlock /*m*/) { is_open = true; }
   void on(troupe::context& /*c*/, ping /*m*/) {}
   void on(troupe::context& c, order m) { m.hangs ? c.effect(stall{}) : c.effect(charge{}); }
-  void on(troupe::context& c, parcel /*m*/) {
-    if (!is_open) throw std::runtime_error(c.key() + " is locked");
+  troupe::outcome<void> on(troupe::context& c, parcel /*m*/) {
+    if (!is_open) return troupe::reject(c.key() + " is locked");
     ++parcels;
+    return {};
   }
   void on(troupe::context& /*c*/, const troupe::response_of<void>& r) {
     responses.push_back(r ? "ok" : r.error().message);

@@ -132,6 +132,27 @@ class WorkerStatusTest(unittest.TestCase):
         wait_until(lambda: sum(self.series("turns_lost_total")) > 0, "the lost turn")
         self.assertEqual(ctl(self.cluster.endpoints(), "app", "workers", "other").returncode, 1)
 
+    def test_a_send_whose_handler_throws_is_shown_and_then_kept_as_a_dead_letter(self):
+        def listed(name):
+            return ctl_json(self.cluster.endpoints(), "app", name, "throwing")["items"]
+
+        with self.register("throwing") as worker:
+            self.send("a")
+            self.assertIs(worker.item("a")["async"], True)
+            worker.finish("a", retry_ms=100, error="reset")
+            paused, = wait_until(lambda: listed("paused"), "the pause")
+            self.assertEqual(paused["pause"]["reason"], "exception")
+            self.assertIn("the handler threw: reset",
+                          self.printed("actor", "show", "throwing", "Counter", "a"))
+
+            worker.finish("a", reject="closed")
+            letter, = wait_until(lambda: listed("dead-letters"), "the dead letter")
+            self.assertEqual((letter["kind"], letter["can_retry"]), ("call", True))
+            self.assertEqual(listed("paused"), [])
+            self.printed("app", "retry", "throwing", "--all")
+            self.assertEqual(worker.item("a")["params"], {"by": 1})
+            worker.finish("a", value=1)
+
     def test_a_trace_reaches_the_worker_and_continues_through_its_sends(self):
         header = traceparent()
         add = {"name": "add", "params": {"by": 1}}

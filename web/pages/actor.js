@@ -64,7 +64,10 @@ const inspectionOf = (actor, inspected, times, refresh) => [
       cells: [
         [workName(item), cancelButton(actor, item, refresh)],
         actorLink(actor.app, item.actor),
-        valueCell(item.error ?? item.value),
+        [
+          valueCell(item.error ?? item.value),
+          item.reason && h("p", { class: "dim" }, item.reason.message),
+        ],
         h("span", { class: "dim" }, date(item.time_ms)),
       ],
     })),

@@ -12,6 +12,7 @@ const REASONS = {
   operator: "paused.operator",
   own_sends: "paused.ownSends",
   shard_full: "paused.shardFull",
+  exception: "paused.exception",
 };
 
 /** @param {{reason: string, since_ms: number}} pause */
@@ -167,7 +168,7 @@ export const pausedSection = (app, paused, refresh) => [
   h("h2", place("paused"), t("paused")),
   // The same request would also end the pause of the whole app.
   !isPaused(app) &&
-    paused.some(({ pause }) => pause.reason !== "operator") &&
+    paused.some(({ pause }) => !["operator", "exception"].includes(pause.reason)) &&
     notice([
       `${t("paused.advice")} `,
       button(t("paused.retry"), () => apps.resume(app.name).then(refresh)),

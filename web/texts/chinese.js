@@ -478,6 +478,7 @@ export const chinese = {
   "paused.operator": "被管理员暂停",
   "paused.ownSends": "已暂停：它发出的任务积压过多",
   "paused.shardFull": "已暂停：所在分片已满",
+  "paused.exception": "已阻塞：处理函数抛出异常，正在重试",
   "paused.advice": "分片造成的暂停会在积压任务处理完后结束。如果一直持续，请部署修复后重试，或打开 Actor 清空收件箱或将其删除。",
   "paused.retry": "全部再试",
   "actor.inbox": "收件箱",

@@ -477,6 +477,7 @@ export const english = {
   "paused.operator": "paused by an operator",
   "paused.ownSends": "paused: too many of its sends are waiting",
   "paused.shardFull": "paused: its shard is full",
+  "paused.exception": "blocked: its handler throws and is retried",
   "paused.advice": "A pause by a shard ends when the waiting work drains. If it lasts, deploy a fix and try again, or open the actor to purge or delete it.",
   "paused.retry": "Try all again",
   "actor.inbox": "Inbox",

@@ -50,6 +50,11 @@ void print_backlog(const json& actor) {
     std::cout << "paused: " << printable(cell(pause.at("reason"))) << ", since "
               << utc_cell(pause.at("since_ms")) << '\n';
   }
+  for (const auto& item : actor.at("pending")) {
+    if (!item.contains("reason")) continue;
+    std::cout << "retrying " << cell(item.at("name")) << ": "
+              << printable(cell(item.at("reason").at("message"))) << '\n';
+  }
   const auto count = [&actor](const char* name) { return actor.value(name, std::uint64_t{0}); };
   if (count("inbox_items") != 0) {
     std::cout << "inbox: " << count("inbox_items") << " items, " << count("inbox_bytes")

@@ -213,6 +213,7 @@ health::shard_report shard_in(const json& shard) {
       .oldest_outgoing_ms = number_in(shard, "oldest_outgoing_ms"),
       .dead_letters = number_in(shard, "dead_letters"),
       .dead_letters_dropped = number_in(shard, "dead_letters_dropped"),
+      .are_dead_letters_full = shard.value("dead_letters_full", false),
       .undeclared_results = number_in(shard, "undeclared_results"),
       .last_gap_ms = number_in(shard, "last_gap_ms"),
       .last_gap_from = static_cast<std::uint32_t>(number_in(shard, "last_gap_from")),

@@ -98,6 +98,24 @@ error check_shard(const shard_write& w) {
   return over_limit("the shard", w.limits.work_bytes_soft, "waiting messages and effects");
 }
 
+/// No dead letter is deleted for space, so new work stops instead. An actor that has some still
+/// takes the calls that wait for their result, because one may repair the cause.
+error check_dead_letters(const shard_write& w, const actor_address& actor, bool is_async) {
+  if (!w.supports(codec::feature::kept_work)) return {};
+  constexpr auto what = "dead letters; retry or drop them";
+  const auto& status = w.record.status;
+  const auto own_limit = w.limits.actor_dead_letter_bytes_max;
+  if (is_async && status.dead_letters.bytes > own_limit &&
+      dead_letter_bytes_of(w, actor) > own_limit) {
+    return over_limit(actor_text(actor), own_limit, what);
+  }
+  const auto limit = w.limits.dead_letter_bytes_max;
+  if (status.dead_letters.bytes <= limit || (!is_async && dead_letter_bytes_of(w, actor) != 0)) {
+    return {};
+  }
+  return over_limit(std::string(shard_start) + std::to_string(status.place.index), limit, what);
+}
+
 }  // namespace
 
 /// Only the text tells, as a reply below level 5 has nothing else. Replicas of different releases
@@ -124,6 +142,12 @@ error check_not_paused(shard_write& w, const actor_address& actor) {
 error admit_call(shard_write& w, const handler_run& run) {
   if (auto why = check_types_stored(w, run); why.code != error_code::ok) return why;
   if (!w.supports(codec::feature::inboxes)) return queues_of_level_2(w, true).check(run);
+  // In a worker app, this is a call to a run, whose steps follow later.
+  if (w.mode.has_workers || run.sets_timers() || !run.messages().empty() ||
+      run.effect_bytes() > 0) {
+    if (auto why = check_dead_letters(w, run.actor(), false); why.code != error_code::ok)
+      return why;
+  }
   if (run.sets_timers()) {
     if (auto why = check_receiver(w, run.actor()); why.code != error_code::ok) return why;
   }
@@ -141,9 +165,10 @@ error admit_call(shard_write& w, const handler_run& run) {
   return check_shard(w);
 }
 
-error admit_to_inbox(shard_write& w, const actor_address& actor) {
-  auto why = check_not_paused(w, actor);
-  if (why.code == error_code::ok) why = check_receiver(w, actor);
+error admit_to_inbox(shard_write& w, const call_command& call) {
+  auto why = check_not_paused(w, call.actor);
+  if (why.code == error_code::ok) why = check_receiver(w, call.actor);
+  if (why.code == error_code::ok) why = check_dead_letters(w, call.actor, call.is_async);
   return why.code == error_code::ok ? check_shard(w) : why;
 }
 
@@ -177,13 +202,13 @@ pause_reason reason_to_wait(shard_write& w, const handler_run& run, const work_i
   // A response takes the place of its request.
   const auto response =
       item.kind != work_kind::request ? 0 : size_of(item) - item.payload.size() + response_bytes;
-  const bool is_full = work_bytes(w.record.status) > w.limits.work_bytes_hard;
-  return is_full && sent + run.effect_bytes() + response > taken ? pause_reason::shard_full
-                                                                 : pause_reason::none;
+  const bool adds_work = sent + run.effect_bytes() + response > taken;
+  return adds_work && is_shard_full(w) ? pause_reason::shard_full : pause_reason::none;
 }
 
 std::string_view end_of_pause(const backlog& paused, const shard_limits& limits) {
   if (paused.pause == pause_reason::shard_full) return "the shard holds less work";
+  if (paused.pause == pause_reason::exception) return "its next handler no longer throws";
   if (std::max(paused.message_bytes, paused.response_bytes) > limits.message_bytes_hard ||
       paused.effect_bytes > limits.effect_bytes_hard) {
     return "fewer of its messages and effects are waiting";

@@ -11,8 +11,8 @@
 
 namespace troupe::durable {
 
-/// Whether a shard has rejected a call for a pause, the queues of one actor or channel, or its
-/// records of earlier calls. It would do so even if no other call were pending.
+/// Whether a shard has rejected a call for a pause, the queues of one actor or channel, its dead
+/// letters, or its records of earlier calls. It would do so even if no other call were pending.
 [[nodiscard]] bool is_about_stored_state(const error& why);
 
 /// Before a call's handler runs. Error: overloaded, if an operator has paused the actor, or
@@ -36,6 +36,6 @@ namespace troupe::durable {
 [[nodiscard]] error admit_at_level_2(const shard_write& w, const handler_run& run,
                                      const work_item& item, std::uint64_t response_bytes);
 /// For a call to a worker's actor. Error: overloaded.
-[[nodiscard]] error admit_to_inbox(shard_write& w, const actor_address& actor);
+[[nodiscard]] error admit_to_inbox(shard_write& w, const call_command& call);
 
 }  // namespace troupe::durable

@@ -380,7 +380,9 @@ void handler_run::set_repeating_timer(std::string_view name, std::string schedul
     throw handler_failure(due_ms.error().code,
                           "timer '" + printable(name) + "': " + due_ms.error().message);
   }
-  start_timer(name, *due_ms, std::move(schedule), handler, std::move(message));
+  const auto stored = keeps_schedules_ ? find_timer(scope_.view, actor_, name) : std::nullopt;
+  const auto first_ms = stored && stored->schedule == schedule ? stored->time_ms : *due_ms;
+  start_timer(name, first_ms, std::move(schedule), handler, std::move(message));
 }
 
 void handler_run::cancel_timer(std::string_view name) {

@@ -63,6 +63,9 @@ class handler_run final : public live_backend {
   [[nodiscard]] const std::string& trace() const override { return trace_; }
   /// Before invoke(); it must outlive this object. An empty address is no sender.
   void set_sender(const actor_address& from) { sender_ = from.type.empty() ? nullptr : &from; }
+  /// Before invoke(), for a start message. Each version repeats it, which must not postpone a
+  /// repeating timer whose schedule stays the same.
+  void keep_schedules() { keeps_schedules_ = true; }
   /// Call it once. Throws only if this machine is out of memory or file descriptors, or
   /// schema_conflict if this replica's program misreads a table.
   run_result invoke(const actor_definition& type, const handler_definition& handler,
@@ -202,6 +205,7 @@ class handler_run final : public live_backend {
   bool stays_destroyed_ = false;
   bool replaces_run_ = false;
   bool is_of_worker_ = false;
+  bool keeps_schedules_ = false;
   std::vector<work_item> messages_;  ///< a delayed one has its due time
   std::vector<work_item> deadlines_;
   std::vector<work_item> effects_;

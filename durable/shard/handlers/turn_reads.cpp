@@ -93,6 +93,7 @@ std::optional<turn> next_turn(const run_scope& scope, const wanted_turn& wanted,
     if (is_query) break;
   }
   out.basis.first = own->first;
+  if (scope.mode.supports(codec::feature::turn_times)) out.basis.time_ms = out.now_ms;
   out.basis.items = static_cast<std::uint32_t>(out.items.size());
   std::string keys;
   for (const auto& item : out.items) keys += item.key;

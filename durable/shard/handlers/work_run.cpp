@@ -8,6 +8,7 @@
 #include "durable/effects/failure_facts.hpp"
 #include "durable/encoding/start_signal.hpp"
 #include "durable/encoding/value_codec.hpp"
+#include "durable/reply_texts.hpp"
 #include "durable/shard/handlers/admission.hpp"
 #include "durable/shard/handlers/live_runs.hpp"
 #include "durable/shard/queues/backlogs.hpp"
@@ -161,8 +162,10 @@ run_result work_run::invoke_call(handler_run& run, const call_command& call,
 }
 
 /// By the stored schema, because the replicas' programs may differ.
-bool work_run::retries_exceptions(const std::string& type) const {
-  const auto found = active_.actors.find(type);
+bool work_run::retries_exceptions(const work_item& item) const {
+  // Only a request has a sender that waits, and can handle the error.
+  if (w_.supports(codec::feature::kept_work) && item.kind != work_kind::request) return true;
+  const auto found = active_.actors.find(item.actor.type);
   return w_.supports(codec::feature::retried_exceptions) && found != active_.actors.end() &&
          found->second.retries_exceptions;
 }
@@ -231,6 +234,8 @@ raft::expected<run_result, pause_reason> work_run::run_item(const work_item& ite
   handler_run run(scope_, item.actor, no_caller, ordinal);
   run.set_trace(link_after(item.trace, span));
   run.set_sender(item.sender);
+  const bool is_start_message = item.kind == work_kind::message && item.sender.type.empty();
+  if (is_start_message && w_.supports(codec::feature::repeated_starts)) run.keep_schedules();
   run_result result;
   if (awaits_cpp_run(scope_.app, item)) {
     result = invoke(run, *scope_.app.find_actor(item.actor.type), *handler,
@@ -274,8 +279,8 @@ raft::expected<run_result, pause_reason> work_run::run_item(const work_item& ite
        .delay_ms = w_.now_ms() - std::min(w_.now_ms(), item.time_ms),
        .trace = item.trace,
        .span = span});
-  if (result.is_exception && handler != nullptr && !handler->is_query &&
-      retries_exceptions(item.actor.type)) {
+  if (result.is_exception && handler != nullptr && !handler->is_query && retries_exceptions(item)) {
+    thrown_ = std::move(result.failure);
     return raft::unexpected(pause_reason::exception);
   }
   result.revision = run.revision();
@@ -295,10 +300,21 @@ pause_reason work_run::try_item(const work_item& item, bool is_in_inbox) {
   if (!result) return result.error();
   const auto how = result->how;
   const auto failure = result->failure;
+  const bool has_returned = how == handler_report::result::returned;
+  // Other work only turns into a dead letter, but a repeating timer adds one each time.
+  if (!has_returned && !item.schedule.empty() && w_.supports(codec::feature::kept_work) &&
+      is_shard_full(w_)) {
+    return pause_reason::shard_full;
+  }
   if (item.kind == work_kind::call) {
     finish_call(item, *std::move(result));
-    const bool is_lost = worker_.given != nullptr && worker_.given->how == result_kind::lost;
-    if (is_lost) add_dead_letter(w_, item, failure, false);
+    if (item.is_async_call() && !has_returned) {
+      auto letter = item;
+      letter.reply_row.clear();  // it has the error now, and may have expired before a retry
+      add_dead_letter(w_, std::move(letter), failure, true);
+    } else if (worker_.given != nullptr && worker_.given->how == result_kind::lost) {
+      add_dead_letter(w_, item, failure, false);
+    }
     return pause_reason::none;
   }
   const auto* const answering =
@@ -310,7 +326,7 @@ pause_reason work_run::try_item(const work_item& item, bool is_in_inbox) {
         w_.supports(codec::feature::run_operations) && how == handler_report::result::failed;
     messages_.push(std::move(response));
   }
-  if (how == handler_report::result::returned) {
+  if (has_returned) {
     if (item.kind == work_kind::response) settle_result(w_, item.actor);
   } else if (answering == nullptr || how == handler_report::result::failed) {
     add_dead_letter(w_, item, failure, answering == nullptr);
@@ -394,7 +410,7 @@ void work_run::run_turn(const actor_address& actor) {
     } else if (waits_for_retry(w_, first)) {
       return;
     } else if (const auto reason = try_first_in_inbox(first); reason != pause_reason::none) {
-      if (reason == pause_reason::exception) return retry_first_item(w_, first);
+      if (reason == pause_reason::exception) return retry_first_item(w_, first, thrown_);
       return set_pause(w_, actor, reason);
     }
     ++rows_;
@@ -445,6 +461,7 @@ void work_run::discard(const work_item& item, bool is_deleted) {
   if (is_response) {
     auto lost = item;
     lost.payload.clear();
+    lost.reason = {};
     if (w_.supports(codec::feature::lasting_item_keys)) {
       lost.effect_key.clear();  // it is another item
       lost.failure = {error_code::outcome_unknown, "an operator purged the response", {}};
@@ -452,9 +469,7 @@ void work_run::discard(const work_item& item, bool is_deleted) {
     return messages_.push(std::move(lost));
   }
   const error why{
-      error_code::refused,
-      is_deleted ? "an operator deleted the receiver" : "an operator purged the request",
-      {}};
+      error_code::refused, std::string(is_deleted ? deleted_receiver : purged_request), {}};
   if (const auto* const name = response_name_for(scope_.app, item)) {
     messages_.push(response_to_request(item, *name, w_.now_ms(), failed_with(why), item.trace));
   }

@@ -83,6 +83,7 @@ class work_run {
   /// Discards the first items if they are purged or obsolete, and reports what is left.
   void skip_to_work(ended_turn end);
   void finish_call(const work_item& call, run_result result);
+  void note_retry(const actor_address& actor, const item_result& given);
 
   // In paused_types.cpp.
   void review_type_pauses();
@@ -101,7 +102,7 @@ class work_run {
                     const handler_definition& handler, handler_input input);
   run_result invoke_engine(handler_run& run, const work_item& item);
   run_result invoke_call(handler_run& run, const call_command& call, const public_handler& target);
-  [[nodiscard]] bool retries_exceptions(const std::string& type) const;
+  [[nodiscard]] bool retries_exceptions(const work_item& item) const;
   void conclude(handler_run& run, const run_result& result, handler_report report);
   [[nodiscard]] const handler_definition* handler_of(const work_item& item) const;
   raft::expected<run_result, pause_reason> run_item(const work_item& item, std::uint64_t span,
@@ -124,6 +125,7 @@ class work_run {
   const bool is_skipped_;
   outbox messages_;
   worker_result worker_;
+  error thrown_;                  ///< after pause_reason::exception
   std::uint64_t clock_ms_;        ///< the last reading of shard_write::handler_clock
   std::uint64_t elapsed_ms_ = 0;  ///< in the last handler
 

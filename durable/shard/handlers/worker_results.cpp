@@ -13,6 +13,8 @@
 #include "durable/shard/handlers/worker_tables.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/event_log.hpp"
+#include "durable/shard/queues/item_retries.hpp"
+#include "durable/shard/queues/timer_table.hpp"
 #include "durable/shard/storage/item_keys.hpp"
 #include "durable/shard/types/held_items.hpp"
 #include "durable/shard/types/result_check.hpp"
@@ -125,9 +127,10 @@ void handler_run::stamp_tables(shard_write& w) {
 
 raft::expected<call_reply, error> work_run::queue_call(const call_command& call,
                                                        const std::string& reply_row) {
-  auto problem = admit_to_inbox(w_, call.actor);
+  auto problem = admit_to_inbox(w_, call);
   if (problem.code != error_code::ok) return raft::unexpected(std::move(problem));
   auto key = next_item_key(w_);
+  const bool is_marked = call.is_async && w_.supports(codec::feature::kept_work);
   add_to_inbox(w_, {.kind = work_kind::call,
                     .id = call.id.sequence,
                     .time_ms = w_.now_ms(),
@@ -136,6 +139,7 @@ raft::expected<call_reply, error> work_run::queue_call(const call_command& call,
                     .payload = call.message,
                     .effect_key = key,
                     .trace = call.trace,
+                    .tag = is_marked ? std::string(async_mark) : std::string(),
                     .caller = call.caller,
                     .reply_row = reply_row});
   return call_reply{.cursor = w_.record.cursor,
@@ -184,16 +188,37 @@ std::optional<std::uint32_t> work_run::place_of_turn(const turn_basis& basis) {
   return digest_of(record.state, stamp, keys + last_key) == basis.digest ? offset : std::nullopt;
 }
 
+void work_run::note_retry(const actor_address& actor, const item_result& given) {
+  note_worker_retry(w_, actor, given.failure);
+  if (given.failure.code == error_code::ok) return;
+  auto first = first_in_inbox(w_.batch, backlog_of(w_, actor));
+  written_bytes_ += size_of(first);
+  if (is_obsolete(w_.batch, first)) return;
+  if (is_place_of_timer(first)) first = find_timer(w_.batch, actor, first.timer_name).value();
+  w_.summary.handlers.push_back(
+      {.actor = actor,
+       .name = first.kind == work_kind::response ? "response" : first.name,
+       .how = handler_report::result::failed,
+       .exception = given.failure.message});
+}
+
 void work_run::finish_turn(const finished_turn& done) {
   const auto& actor = done.basis.actor;
   if (actor.type.size() + actor.key.size() > 2 * key_bytes_max) return;
   const auto offset = place_of_turn(done.basis);
   const auto count = offset ? std::min<std::size_t>(done.results.size(), done.basis.items) : 0;
+  // A turn from before a reset_time_command may have the very time that it has corrected.
+  if (offset && done.basis.cursor.epoch >= w_.record.reset_epoch) {
+    w_.record.status.now_ms = std::max(w_.now_ms(), done.basis.time_ms);
+  }
   ended_turn end{actor, done.lease};
   for (std::size_t i = 0; i < count && written_bytes_ < w_.limits.entry_written_bytes_max; ++i) {
     const auto& given = done.results[i];
-    if (given.how == result_kind::retry) end.retry_ms = given.retry_ms;
-    if (end.retry_ms) break;
+    if (given.how == result_kind::retry) {
+      end.retry_ms = given.retry_ms;
+      if (*offset == 0 && w_.supports(codec::feature::kept_work)) note_retry(actor, given);
+      break;
+    }
     // An item overtakes held ones only if it then leaves, so equal numbers mean equal items.
     const auto& own = backlog_of(w_, actor);
     if (*offset > 0) written_bytes_ += move_in_inbox(w_, own, *offset, 0);
@@ -259,7 +284,7 @@ void work_run::skip_to_work(ended_turn end) {
     const auto first = first_in_inbox(w_.batch, own);
     const bool is_purged = own.first < own.purged_to;
     const bool is_due = !is_purged && !is_obsolete(w_.batch, first);
-    if (is_due && (own.pause != pause_reason::none || !is_for_engine(scope_, first))) {
+    if (is_due && (own.runs_nothing() || !is_for_engine(scope_, first))) {
       end.has_more = may_have_turn(own);
       break;
     }

@@ -106,11 +106,17 @@ void send_remote_charges(shard_write& w) {
   }
 }
 
+/// Calls stop at dead_letter_bytes_max, but timers and other shards can still add some.
+bool has_dead_letters_above(const shard_write& w, std::uint64_t multiple) {
+  return w.supports(codec::feature::kept_work) &&
+         w.record.status.dead_letters.bytes > multiple * w.limits.dead_letter_bytes_max;
+}
+
 /// Whether the longest pause for this reason is to end.
 bool is_pause_over(const shard_write& w, pause_reason reason, std::uint64_t position) {
   const auto& status = w.record.status;
   return position < status.backlogs.retry_position ||
-         (reason == pause_reason::shard_full && work_bytes(status) <= w.limits.work_bytes_hard);
+         (reason == pause_reason::shard_full && !is_shard_full(w));
 }
 
 /// set_pause() leaves since_ms 0 where this is needed.
@@ -198,7 +204,7 @@ bool is_obsolete(const state_view& view, const work_item& item) {
 }
 
 bool may_have_turn(const backlog& of) {
-  return of.inbox.count > 0 && of.first >= of.purged_to && of.pause == pause_reason::none;
+  return of.inbox.count > 0 && of.first >= of.purged_to && !of.runs_nothing();
 }
 
 std::string next_item_key(const shard_write& w) {
@@ -221,7 +227,7 @@ void add_to_inbox(shard_write& w, const work_item& item) {
     add_to(*queue, size_of(item));
   }
   charge(w, item);
-  if (b.pause != pause_reason::none) return;
+  if (b.runs_nothing()) return;
   if (w.mode.has_workers && b.inbox.count > 1) {
     if (w.earlier != nullptr) w.summary.turns.woken.push_back(item.actor);  // the rest may be held
     return;
@@ -289,7 +295,7 @@ std::uint64_t purge_inbox(shard_write& w, const actor_address& actor, bool is_de
 bool has_inbox_space(const shard_write& w) {
   const auto& status = w.record.status;
   return !w.supports(codec::feature::inboxes) ||
-         status.messages.bytes <= 2 * w.limits.work_bytes_hard;
+         (status.messages.bytes <= 2 * w.limits.work_bytes_hard && !has_dead_letters_above(w, 8));
 }
 
 std::uint64_t messages_of_level_2(const shard_status& status) {
@@ -411,6 +417,10 @@ std::vector<actor_address> longest_paused(const state_view& view, const shard_st
 
 std::uint64_t work_bytes(const shard_status& status) {
   return status.messages.bytes + status.outgoing.bytes + status.effects.bytes;
+}
+
+bool is_shard_full(const shard_write& w) {
+  return work_bytes(w.record.status) > w.limits.work_bytes_hard || has_dead_letters_above(w, 4);
 }
 
 // ---- results -----------------------------------------------------------------------------------

@@ -94,6 +94,8 @@ std::vector<actor_address> longest_paused(const state_view& view, const shard_st
                                           pause_reason reason, std::uint64_t count_max);
 /// The bytes of all the messages and effects that wait in the shard.
 std::uint64_t work_bytes(const shard_status& status);
+/// Whether handlers that add work must wait, for that work or for the shard's dead letters.
+bool is_shard_full(const shard_write& w);
 
 // Results. An actor that is destroyed while it awaits some keeps its backlog row, and only so long,
 // which distinguishes it from an actor that has never stored anything.

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string>
+#include <utility>
 
 #include "codec/checksum.hpp"
 #include "codec/feature.hpp"
@@ -10,7 +11,7 @@
 
 namespace troupe::durable {
 
-void retry_first_item(shard_write& w, work_item first) {
+void retry_first_item(shard_write& w, work_item first, error thrown) {
   constexpr std::uint64_t shortest_ms = 100;
   constexpr std::uint64_t longest_ms = 60'000;
   const auto age_ms = w.now_ms() - std::min(w.now_ms(), first.time_ms);
@@ -20,14 +21,27 @@ void retry_first_item(shard_write& w, work_item first) {
   // A hash, because all replicas must choose the same pause.
   const auto random = codec::checksum64(first.actor.key, std::to_string(w.now_ms()));
   first.failed_ms = w.now_ms() + from_ms + (random % (to_ms - from_ms + 1));
+  const bool is_reported = w.supports(codec::feature::kept_work);
+  if (is_reported) first.reason = std::move(thrown);
   w.batch.put(first_inbox_key(backlog_of(w, first.actor)), encode_fields(first));
-  set_pause(w, first.actor, pause_reason::none);
+  set_pause(w, first.actor, is_reported ? pause_reason::exception : pause_reason::none);
   add_delayed(w, {.kind = work_kind::timer,
                   .id = w.take_id(),
                   .time_ms = first.failed_ms,
                   .actor = first.actor,
                   .sender = first.actor,
                   .name = "(retry)"});
+}
+
+void note_worker_retry(shard_write& w, const actor_address& actor, const error& thrown) {
+  const auto& own = backlog_of(w, actor);
+  const bool has_thrown = thrown.code != error_code::ok;
+  if (!has_thrown && own.pause != pause_reason::exception) return;
+  set_pause(w, actor, has_thrown ? pause_reason::exception : pause_reason::none);
+  auto first = first_in_inbox(w.batch, own);
+  if (first.reason.message == thrown.message) return;
+  first.reason = has_thrown ? as_final(thrown) : error{};
+  w.batch.put(first_inbox_key(own), encode_fields(first));
 }
 
 bool waits_for_retry(const shard_write& w, const work_item& first) {

@@ -1,6 +1,9 @@
-// item_retries: the pause before a C++ actor runs the first item of its inbox again, after its
-// handler threw. The item's `failed_ms` has the end of the pause, and a delayed row of the kind
-// `timer` then gives the actor a turn. Independent of handlers. From level 5.
+// item_retries: the first item of an inbox while its handler throws. From level 8, the item has the
+// error as its `reason`, and its actor counts as paused, so that an operator finds it.
+//
+// A worker chooses the pause before the next attempt. In a C++ app, from level 5, the item's
+// `failed_ms` has the end of the pause, and a delayed row of the kind `timer` then gives the actor
+// a turn. Independent of handlers.
 #pragma once
 
 #include "durable/shard/storage/shard_write.hpp"
@@ -9,7 +12,10 @@ namespace troupe::durable {
 
 /// The pause is as long as the item's age, from 100 ms to a minute, so it doubles each time.
 /// Jitter changes it by up to half, within those bounds.
-void retry_first_item(shard_write& w, work_item first);
+void retry_first_item(shard_write& w, work_item first, error thrown);
+/// For a worker's retry of the actor's first item. `thrown` is empty if the handler has asked for
+/// it. Needs level 8.
+void note_worker_retry(shard_write& w, const actor_address& actor, const error& thrown);
 [[nodiscard]] bool waits_for_retry(const shard_write& w, const work_item& first);
 
 }  // namespace troupe::durable

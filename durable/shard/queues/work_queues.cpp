@@ -7,7 +7,25 @@
 #include "durable/shard/queues/channels.hpp"
 
 namespace troupe::durable {
+
+struct dead_letter_total {
+  std::uint64_t bytes = 0;
+};
+
+void fields(auto& f, codec::is<dead_letter_total> auto& m) {
+  f("bytes", m.bytes);
+}
+
 namespace {
+
+void count_dead_letter(shard_write& w, const work_item& letter, bool is_added) {
+  const auto key = row_key(row_kind::dead_letter_bytes, letter.actor);
+  const auto before = find_row<dead_letter_total>(w.batch, key).value_or(dead_letter_total{}).bytes;
+  const auto bytes =
+      is_added ? before + size_of(letter) : before - std::min(before, size_of(letter));
+  if (bytes != 0) return w.batch.put(key, encode_fields(dead_letter_total{bytes}));
+  w.batch.erase(key);
+}
 
 std::string dead_letter_index_key(const work_item& letter) {
   auto key = row_key(row_kind::dead_letter_index, letter.actor);
@@ -110,6 +128,7 @@ void add_dead_letter(shard_write& w, work_item failed, error reason, bool can_re
   w.batch.put(row_key(row_kind::dead_letter, failed.dead_letter_id), encode_fields(failed));
   add_to(w.record.status.dead_letters, size_of(failed));
   ++w.summary.dead_letters_added;
+  if (w.supports(codec::feature::kept_work)) return count_dead_letter(w, failed, true);
 
   const auto is_full = [&] {
     return w.record.status.dead_letters.bytes > w.limits.dead_letter_bytes_max;
@@ -123,6 +142,12 @@ void add_dead_letter(shard_write& w, work_item failed, error reason, bool can_re
     ++w.summary.dead_letters_dropped;
     return is_full();
   });
+}
+
+std::uint64_t dead_letter_bytes_of(const shard_write& w, const actor_address& actor) {
+  const auto row =
+      find_row<dead_letter_total>(w.batch, row_key(row_kind::dead_letter_bytes, actor));
+  return row ? row->bytes : 0;
 }
 
 std::optional<work_item> find_work(const state_view& view, row_kind kind, std::uint64_t id) {
@@ -145,6 +170,7 @@ void remove_dead_letter(shard_write& w, const work_item& letter, bool is_retried
   w.batch.erase(row_key(row_kind::dead_letter, letter.dead_letter_id));
   if (w.supports(codec::feature::erasure)) w.batch.erase(dead_letter_index_key(letter));
   remove_from(w.record.status.dead_letters, size_of(letter));
+  if (w.supports(codec::feature::kept_work)) count_dead_letter(w, letter, false);
 }
 
 void erase_dead_letters(shard_write& w, const actor_address& actor) {

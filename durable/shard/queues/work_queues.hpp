@@ -1,5 +1,5 @@
 // work_queues: a shard's outbox, pending effects and dead letters. Independent of handlers; the
-// caller enforces the limits of the outbox and of effects.
+// caller enforces their limits.
 #pragma once
 
 #include <cstdint>
@@ -59,8 +59,10 @@ void add_undeclared_result(shard_write& w, const effect_result& result);
 effect_result take_undeclared_result(shard_write& w);
 
 void add_effect(shard_write& w, const work_item& effect);
-/// Drops the oldest dead letters above the limit.
+/// Below level 8, it drops the oldest dead letters above the limit.
 void add_dead_letter(shard_write& w, work_item failed, error reason, bool can_retry);
+/// Those from below level 8 are not counted, so it is too low until they are resolved.
+[[nodiscard]] std::uint64_t dead_letter_bytes_of(const shard_write& w, const actor_address& actor);
 
 /// `kind` is row_kind::effect or row_kind::dead_letter.
 std::optional<work_item> find_work(const state_view& view, row_kind kind, std::uint64_t id);

@@ -39,9 +39,13 @@ struct shard_limits {
 
   // Above these, the oldest are dropped.
   std::uint64_t event_bytes_max = 16 * mib;
-  std::uint64_t dead_letter_bytes_max = 64 * mib;
   std::uint64_t large_response_bytes_max = 256 * mib;
   std::uint64_t epochs_max = 1024;
+
+  /// Above it, calls get overloaded; see admission.hpp. Below level 8, the oldest are dropped.
+  std::uint64_t dead_letter_bytes_max = 64 * mib;
+  /// Above it, asynchronous calls to that actor get overloaded.
+  std::uint64_t actor_dead_letter_bytes_max = 8 * mib;
 
   // Above these, a call with a new lane or idempotency key gets overloaded.
   std::uint64_t lanes_max = 1'000'000;

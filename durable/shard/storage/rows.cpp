@@ -70,10 +70,12 @@ std::uint64_t hash_of_schema(std::string_view bytes) {
 }
 
 std::uint64_t size_of(const work_item& item) {
+  // An item in an inbox gets its reason after it has been counted.
+  const auto reason_bytes = item.dead_letter_id == 0 ? 0 : item.reason.message.size();
   return row_overhead_bytes + item.actor.type.size() + item.actor.key.size() +
          item.sender.type.size() + item.sender.key.size() + item.name.size() + item.payload.size() +
          item.failure.message.size() + item.timer_name.size() + item.effect_key.size() +
-         item.reason.message.size() + item.trace.size() + item.schedule.size() + item.tag.size() +
+         reason_bytes + item.trace.size() + item.schedule.size() + item.tag.size() +
          item.caller.size() + item.reply_row.size();
 }
 

@@ -24,6 +24,7 @@ enum class row_kind : char {
   index = 'I',
   period_key = 'K',
   dead_letter_index = 'L',
+  dead_letter_bytes = 'N',
   type_options = 'O',
   paused_run = 'P',
   queued_run = 'R',
@@ -110,6 +111,7 @@ struct shard_record {
   bool is_filling = false;
   std::uint64_t next_idle_ms = never_ms;
   std::vector<key_period> key_periods{};  ///< by end_ms
+  std::uint64_t reset_epoch = 0;          ///< the one that the last reset_time_command began
 };
 
 void fields(auto& f, codec::is<shard_record> auto& m) {
@@ -130,16 +132,24 @@ void fields(auto& f, codec::is<shard_record> auto& m) {
   f("first_garbage", m.first_garbage);
   f("garbage", m.garbage);
   fields_from_place(f, m.status);
-  if (!final_part(f, m.has_options || !m.key_periods.empty())) return;
+  if (!final_part(f, m.has_options || !m.key_periods.empty() || m.reset_epoch != 0)) return;
   f("has_options", m.has_options);
   f("is_filling", m.is_filling);
   f("next_idle_ms", m.next_idle_ms);
-  if (!final_part(f, !m.key_periods.empty())) return;
+  if (!final_part(f, !m.key_periods.empty() || m.reset_epoch != 0)) return;
   f("key_periods", m.key_periods, codec::as::list{UINT32_MAX, "key period", codec::as::tuple{4}});
+  if (final_part(f, m.reset_epoch != 0)) f("reset_epoch", m.reset_epoch);
 }
 
 /// The values are stored: never renumber them.
-enum class counted_run : std::uint8_t { none = 0, running = 1, stuck = 2 };
+enum class counted_run : std::uint8_t {
+  none = 0,
+  running = 1,
+  stuck = 2,
+  // From level 8. Both count as running.
+  held = 3,     ///< it has completed, and its parent may still undo it
+  waiting = 4,  ///< also in shard_status::restart_waits
+};
 
 struct actor_record {
   std::uint32_t version = 0;
@@ -165,7 +175,7 @@ void fields(auto& f, codec::is<actor_record> auto& m) {
   if (!final_part(f, m.active_ms != 0 || m.run != counted_run::none)) return;
   f("active_ms", m.active_ms);
   f("idle_check_ms", m.idle_check_ms);
-  f("run", m.run, codec::as::at_most{static_cast<std::uint64_t>(counted_run::stuck)});
+  f("run", m.run, codec::as::at_most{static_cast<std::uint64_t>(counted_run::waiting)});
   f("run_version", m.run_version);
 }
 

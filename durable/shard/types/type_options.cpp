@@ -66,26 +66,45 @@ void count_run(shard_status& status, const actor_record& record, bool is_added) 
   auto& counts = runs_of_version(status.runs, record.run_version);
   auto& count = record.run == counted_run::stuck ? counts.stuck : counts.running;
   is_added ? ++count : --count;
+  if (record.run == counted_run::waiting) {
+    is_added ? ++status.restart_waits.count : --status.restart_waits.count;
+  }
   std::erase_if(status.runs, [](const workflow_runs& c) { return c.running + c.stuck == 0; });
 }
 
 /// `state` is empty if the actor is no run of a workflow.
-void update_run(shard_write& w, const schema& active, const std::string& name,
+void update_run(shard_write& w, const schema& active, const actor_address& run,
                 const schema_actor& type, actor_record& record, std::string_view state) {
-  const bool may_end = record.run != counted_run::none || record.revision == 0;
+  const bool may_end =
+      (record.run != counted_run::none && record.run != counted_run::held) || record.revision == 0;
+  auto& waits = w.record.status.restart_waits;
+  if (record.run == counted_run::waiting && waits.run == run.type + '/' + run.key) {
+    waits = {waits.count};
+  }
   count_run(w.record.status, record, false);
   record.run = counted_run::none;
   record.run_version = 0;
   if (state.empty()) return;
-  constexpr std::array<std::string_view, 2> names{"phase", "version"};
+  constexpr std::array<std::string_view, 3> names{"phase", "version", "error"};
   const auto values = field_values(active, type, names, state);
   const auto phase = decode_value<std::string>(values[0]);
   if (may_end && phase && run_phase::is_final(*phase)) {
-    w.summary.ended_runs.push_back({name, *phase});
+    w.summary.ended_runs.push_back({run.type, *phase});
   }
-  if (!phase || (*phase != "running" && *phase != "stuck")) return;
+  if (!phase) return;
+  // Most writes are of a running run without an error, whose header need not be read.
+  const bool may_be_marked =
+      *phase == "completed" || (*phase == "running" && values[2] != encode_value(std::string()));
+  auto facts = may_be_marked && w.supports(codec::feature::workflow_rules) ? read_stored_run(state)
+                                                                           : stored_run();
+  if (*phase != "running" && *phase != "stuck" && !facts.is_held) return;
   const auto version = decode_value<std::uint32_t>(values[1]);
   record.run = *phase == "stuck" ? counted_run::stuck : counted_run::running;
+  if (facts.is_held) record.run = counted_run::held;
+  if (facts.waits_long) {
+    record.run = counted_run::waiting;
+    waits = {waits.count, run.type + '/' + run.key, std::move(facts.error)};
+  }
   record.run_version = version ? *version : 0;
   count_run(w.record.status, record, true);
 }
@@ -197,6 +216,29 @@ bool has_work(shard_write& w, const actor_address& actor, const actor_record& re
          own.effect_bytes > 0 || own.pause != pause_reason::none;
 }
 
+std::vector<work_item> start_messages(shard_write& w, const schema& active) {
+  const bool repeats = w.supports(codec::feature::repeated_starts);
+  const auto earlier = repeats ? w.batch.get(row_key(row_kind::earlier_schema)) : std::nullopt;
+  const auto starts = earlier ? decode_schema(*earlier).value().starts : active.starts;
+  std::vector<work_item> messages;
+  for (const auto& start : starts) {
+    const actor_address actor{start.type, start.key};
+    if (w.shard_of(actor) != w.record.status.place.index) continue;
+    if (!repeats) {
+      auto key = row_key(row_kind::start, actor);
+      append_sized(key, start.name);
+      append_number(key, codec::checksum64(start.message.view()));
+      if (w.batch.get(key)) continue;
+      w.batch.put(key, {});
+    }
+    messages.push_back({.time_ms = w.now_ms(),
+                        .actor = actor,
+                        .name = start.name,
+                        .payload = std::string(start.message.view())});
+  }
+  return messages;
+}
+
 }  // namespace
 
 bool has_options(const schema& described) {
@@ -234,25 +276,11 @@ std::vector<work_item> adopt_options(shard_write& w, const schema& active) {
   auto& status = w.record.status;
   status.options_version = status.schema_version;
   w.record.has_options = w.record.has_options || has_options(active);
-  if (!w.record.has_options) return {};
-  // Also the types without any, because a missing row is not cached.
-  for (const auto& [name, type] : active.actors) adopt_type(w, active, name, type);
-
-  std::vector<work_item> messages;
-  for (const auto& start : active.starts) {
-    const actor_address actor{start.type, start.key};
-    if (w.shard_of(actor) != status.place.index) continue;
-    auto key = row_key(row_kind::start, actor);
-    append_sized(key, start.name);
-    append_number(key, codec::checksum64(start.message.view()));
-    if (w.batch.get(key)) continue;
-    w.batch.put(key, {});
-    messages.push_back({.time_ms = w.now_ms(),
-                        .actor = actor,
-                        .name = start.name,
-                        .payload = std::string(start.message.view())});
+  if (w.record.has_options) {
+    // Also the types without any, because a missing row is not cached.
+    for (const auto& [name, type] : active.actors) adopt_type(w, active, name, type);
   }
-  return messages;
+  return start_messages(w, active);
 }
 
 void fill_options(shard_write& w, const schema& active) {
@@ -274,7 +302,7 @@ void update_derived(shard_write& w, const schema& active, const type_options& op
   if (type == active.actors.end()) return;
   update_indexes(w, active, type->second, options.indexes, actor.key, old_state, new_state);
   update_idle_check(w, new_state.empty() ? 0 : options.expiry_ms, actor, record);
-  update_run(w, active, actor.type, type->second, record, options.is_workflow ? new_state : "");
+  update_run(w, active, actor, type->second, record, options.is_workflow ? new_state : "");
 }
 
 std::vector<actor_address> take_idle_actors(shard_write& w) {

@@ -57,7 +57,8 @@ std::optional<std::string> level_3_type_of(schema described);
 /// Without any, unless shard_record::has_options.
 type_options load_options(const state_view& view, const shard_record& shard, std::string_view type);
 
-/// Once for each stored schema. Returns the start messages that are new and for this shard.
+/// Once for each stored schema. Returns this shard's start messages of the version that now runs;
+/// below level 8, only those that are new.
 std::vector<work_item> adopt_options(shard_write& w, const schema& active);
 /// Applies changed options to some of the actors that were stored before.
 void fill_options(shard_write& w, const schema& active);

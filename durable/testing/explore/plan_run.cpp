@@ -207,6 +207,7 @@ void plan_run::drain() {
     events_.add_note(address_text(actor) + " still has a timer after " +
                      std::to_string(options_.timer_runs) + " (explore_options::timer_runs)");
   }
+  monitor_.check_exceptions();
   monitor_.check_workflows();
 }
 
@@ -267,7 +268,10 @@ std::uint64_t plan_run::next_activity_ms(int timer_runs, std::uint64_t last_time
 bool plan_run::has_messages(std::uint32_t shard) const {
   const auto& status = monitor_.shards()[shard];
   if (status.schema_version < sim_->cluster().active_version()) return true;
-  if (status.messages.count > 0 && stall_of(shard).count() == 0) return true;
+  // The inbox of an actor whose handler throws waits for a timer.
+  const bool is_any_blocked = status.backlogs.paused(pause_reason::exception).count > 0;
+  const bool has_work = is_any_blocked ? status.has_deliveries() : status.messages.count > 0;
+  if (has_work && stall_of(shard).count() == 0) return true;
   for (std::uint32_t to = 0; status.outgoing.count > 0 && to < status.place.count; ++to) {
     if (status.destinations[to] && stall_of(to).count() == 0) return true;
   }

@@ -107,7 +107,7 @@ std::vector<fault> faults_of_apps() {
       in_shard([](auto& s) { s.waiting_ms = s.retried_ms = day_ms; }),
       in_shard([](auto& s) { s.retried_actor = "t/k"; }),
       in_shard([](auto& s) {
-        s.pauses = {{"operator", {1, 1}}, {"shard_full", {1, 1}}};
+        s.pauses = {{"operator", {1, 1}}, {"shard_full", {1, 1}}, {"exception", {1, 1}}};
       }),
       in_shard([](auto& s) {
         s.pauses = {{"operator", {1, 1, "t/k"}}};

@@ -230,7 +230,7 @@ TEST_CASE("a response to another shard carries the trace and acknowledges the re
 
 TEST_CASE("a message that fails in another shard becomes a dead letter there and can be retried") {
   four_shards s;
-  const std::vector<step> late{{verb::fail_before, "", start_ms + 1}, {verb::note, "late"}};
+  const std::vector<step> late{{verb::reject_before, "", start_ms + 1}, {verb::note, "late"}};
   s[0].call(s.key(0), {{verb::send, s.key(3), 0, late}, s.note_on(3, "next")});
   s.carry(0, 3);
   const auto letter = s[3].dead_letters().at(0);

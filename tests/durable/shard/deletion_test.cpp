@@ -15,7 +15,8 @@ void order(test_shard& s, actor_action action, const std::string& key) {
 }
 
 void leave_traces(test_shard& s, const std::string& key) {
-  s.call(key, {{verb::publish, key}, {verb::put, key}, {verb::send, key, 0, {{verb::fail, key}}}});
+  s.call(key,
+         {{verb::publish, key}, {verb::put, key}, {verb::send, key, 0, {{verb::reject, key}}}});
 }
 
 bool mentions(const test_shard& s, const std::string& text) {
@@ -90,7 +91,7 @@ TEST_CASE("a deletion is pending until its table rows and inbox items are gone")
 }
 
 TEST_CASE("under random deletions and full queues, no watcher misses an event unnoticed") {
-  test_shard s({.event_bytes_max = 1'000, .dead_letter_bytes_max = 1'000});
+  test_shard s({.event_bytes_max = 1'000});
   std::mt19937 random(GENERATE(1U, 2U, 3U));
   std::map<std::string, std::pair<event_cursor, std::size_t>> unread;
   const auto start = s.call("other", {{verb::note, "n"}}).cursor;
@@ -112,6 +113,7 @@ TEST_CASE("under random deletions and full queues, no watcher misses an event un
     REQUIRE(s.rows('n') == s.status().events.count);
     REQUIRE(s.rows('e') <= s.rows('n'));
     REQUIRE(s.rows('l') == s.status().dead_letters.count);
+    REQUIRE(s.rows('N') <= s.rows('l'));
     REQUIRE(s.rows('L') <= s.rows('l') + 1);
   }
 }

@@ -314,7 +314,7 @@ TEST_CASE("an effect's result waits while the stored schema is older and lacks i
 TEST_CASE("dead letters are retried or dropped in pages by a filter and each only once") {
   test_shard s({.tick_rows_max = 2});
   for (const auto* why : {"disk", "disk", "other", "disk"}) {
-    s.call("a", {{verb::send, "b", 0, {{verb::fail, why}}}});
+    s.call("a", {{verb::send, "b", 0, {{verb::reject, why}}}});
   }
   s.call("a", {{verb::request, "b", 0, {{verb::fail, "disk"}}}});
   const auto resolve_all = [&](resolve_all_command next) {

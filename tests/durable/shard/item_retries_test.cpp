@@ -1,4 +1,4 @@
-// C++ actors with TROUPE_RETRY_EXCEPTIONS.
+// C++ actors whose handlers throw.
 #include <algorithm>
 #include <catch2/catch.hpp>
 #include <set>
@@ -37,13 +37,16 @@ TEST_CASE("TROUPE_RETRY_EXCEPTIONS is part of the schema") {
 
 TEST_CASE("a message or timer whose handler throws runs again after growing pauses, in order") {
   const auto how = GENERATE(verb::send, verb::set_timer);
-  test_shard s({}, retrying_probes());
+  const bool is_default = GENERATE(true, false);
+  const auto program = is_default ? probe_app() : retrying_probes();
+  test_shard s({}, program, true, 0,
+               is_default ? codec::newest_group_level : codec::group_level::level_7);
   s.call("a", {step{how, "a", 0, late_note()}});
   s.drain();
   s.call("b", {step{verb::send, "a", 0, {step{verb::note, "second"}}}});
   for (std::uint64_t age_ms = 0; age_ms < 1000;) {
     s.drain();
-    s.restart(retrying_probes());
+    s.restart(program);
     CHECK(s.notes("a").empty());
     const auto pause_ms = s.status().next_tick_ms - s.stamp.time_ms;
     REQUIRE(pause_ms >= std::max<std::uint64_t>(age_ms / 2, 100));
@@ -54,7 +57,47 @@ TEST_CASE("a message or timer whose handler throws runs again after growing paus
   s.drain();
   CHECK(s.notes("a") == "first second");
   CHECK(s.dead_letters().empty());
-  CHECK(s.status().timers == 0);
+  CHECK(s.status().timers + s.status().backlogs.rows + s.status().messages.bytes == 0);
+}
+
+TEST_CASE("an actor whose handler keeps throwing is listed with the error until that item leaves") {
+  test_shard s;
+  s.call("a", {step{GENERATE(verb::send, verb::set_timer), "a", 0, late_note()}});
+  s.drain();
+  s.tick(500);
+  s.drain();
+  CHECK(s.status().backlogs.paused(pause_reason::exception).since_ms == start_ms);
+  CHECK(s.read<paused_reply>(paused_query{}).actors.at(0).pause == pause_reason::exception);
+  const auto pending = s.read<inspect_reply>(inspect_query{{"probe", "a"}}).pending;
+  CHECK(std::ranges::count(pending, "the handler threw: too early",
+                           [](const work_item& item) { return item.reason.message; }) == 1);
+  CHECK(s.apply(test_shard::call_of("a", {{verb::note, "a call need not wait"}})).success);
+
+  if (GENERATE(true, false)) {
+    s.tick(5000);
+  } else {
+    s.apply(control_command{actor_action::purge, {"probe", "a"}});
+  }
+  s.drain();
+  CHECK(s.status().backlogs.paused(pause_reason::exception).count == 0);
+  CHECK(s.rows('v') + s.rows('b') + s.status().messages.bytes == 0);
+}
+
+TEST_CASE("a request whose handler throws is retried only with TROUPE_RETRY_EXCEPTIONS") {
+  const bool retries = GENERATE(true, false);
+  test_shard s({}, retries ? retrying_probes() : probe_app());
+  s.call("a", {step{verb::request, "b", 0, late_note()}});
+  s.drain();
+  s.tick(5000);
+  s.drain();
+  CHECK(s.notes("b") == (retries ? "first" : ""));
+}
+
+TEST_CASE("below level 8 a message whose handler throws is a dead letter by default") {
+  test_shard s({}, probe_app(), true, 0, codec::group_level::level_7);
+  s.call("a", {step{verb::send, "b", 0, late_note()}});
+  s.drain();
+  CHECK(s.dead_letters().size() == 1);
 }
 
 TEST_CASE("actors whose handlers throw at the same time get different pauses") {

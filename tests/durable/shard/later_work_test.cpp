@@ -84,7 +84,7 @@ TEST_CASE("a bad schedule fails the handler and names its field") {
 TEST_CASE("a repeating timer survives failures, does not drift and runs once after an outage") {
   ticket_shard s;
   const auto job = doing([](context& c, ticket& t) {
-    if (t.phase == "broken") throw std::runtime_error("no");
+    if (t.phase == "broken") c.set_repeating_timer("t", 0s, perform{});  // a final failure
     if (t.phase == "last") c.cancel_timer("t");
     t.notes += "x";
   });

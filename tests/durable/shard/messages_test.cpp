@@ -1,7 +1,7 @@
 // Messages between actors, timers and dead letters.
 #include <catch2/catch.hpp>
 
-#include "tests/durable/shard/test_shard.hpp"
+#include "tests/durable/shard/ticket_app.hpp"
 
 namespace troupe::durable::shard_test {
 namespace {
@@ -63,9 +63,9 @@ TEST_CASE("a request gets exactly one response with its value or rejection or ex
   CHECK(s.status().dead_letters.bytes == 0);
 }
 
-TEST_CASE("a failed message or timer blocks nothing and can be retried once") {
+TEST_CASE("a rejected message or timer blocks nothing and can be retried once") {
   test_shard s;
-  const std::vector<step> later{{verb::fail_before, "", start_ms + 1}, {verb::note, "1"}};
+  const std::vector<step> later{{verb::reject_before, "", start_ms + 1}, {verb::note, "1"}};
   s.call("a", {{GENERATE(verb::send, verb::set_timer), "a", 0, later}, send_note("a", "2")});
   s.drain();
   const auto letters = s.dead_letters();
@@ -79,8 +79,45 @@ TEST_CASE("a failed message or timer blocks nothing and can be retried once") {
   CHECK(s.dead_letters().empty());
 }
 
-TEST_CASE("the oldest dead letters are dropped and counted above their limit") {
+TEST_CASE("above the limit of dead letters, calls that add work are rejected and none is dropped") {
   test_shard s({.dead_letter_bytes_max = 250});
+  const auto sending =
+      test_shard::call_of("a", {{verb::send, "b", 0, {{verb::reject_before, "", start_ms + 1}}}});
+  std::size_t accepted = 0;
+  while (accepted < 10 && s.apply(sending).success) ++accepted;
+  CHECK(s.apply(sending).code == error_code::overloaded);
+  CHECK(s.dead_letters().size() == accepted);
+  CHECK(s.status().dead_letters_dropped == 0);
+  CHECK(s.apply(test_shard::call_of("a", {{verb::note, "adds no work"}})).success);
+  CHECK(s.apply(test_shard::call_of("b", {{verb::send, "c"}})).success);  // it may be the repair
+
+  s.stamp.time_ms += 1;
+  REQUIRE(s.apply(resolve_all_command{.retry = true}).success);
+  s.drain();
+  CHECK(s.rows('l') + s.rows('N') == 0);
+  CHECK(s.apply(sending).success);
+}
+
+TEST_CASE("a repeating timer pauses its actor before its dead letters fill the disk") {
+  ticket_shard s({}, {.dead_letter_bytes_max = 250});
+  const auto sends = GENERATE(true, false);
+  const auto failing = doing(
+      [](context& c, ticket&) { c.set_repeating_timer("t", std::chrono::seconds{0}, perform{}); });
+  const auto sending = doing([=](context& c, ticket&) { c.send<ticket>("b", failing); });
+  s.run("a", [&](context& c, ticket&) {
+    c.set_repeating_timer("t", std::chrono::seconds{1}, sends ? sending : failing);
+  });
+  for (int i = 0; i < 50; ++i) s.pass(1000);
+  CHECK(s.status().dead_letters.bytes < 1500);
+  CHECK(s.inspect("a").backlog.value().pause == pause_reason::shard_full);
+  REQUIRE(s.apply(resolve_all_command{}).success);
+  s.drain();
+  CHECK(s.status().dead_letters.count == 1);
+  CHECK_FALSE(s.inspect("a").backlog);
+}
+
+TEST_CASE("below level 8 the oldest dead letters are dropped and counted above their limit") {
+  test_shard s({.dead_letter_bytes_max = 250}, probe_app(), true, 0, codec::group_level::level_7);
   for (const auto* why : {"1", "2", "3", "4"}) {
     s.call("a", {{verb::send, "b", 0, {{verb::reject, why}}}});
   }
@@ -161,7 +198,7 @@ TEST_CASE("a tick leaves the timers beyond its budget for the next") {
 
 TEST_CASE("an actor cannot exceed its limit of timers") {
   test_shard s({.actor_timers_max = 2});
-  s.call("a", {{verb::set_timer, "1", 1, {{verb::fail}}}, {verb::set_timer, "2", 9}});
+  s.call("a", {{verb::set_timer, "1", 1, {{verb::reject, "no"}}}, {verb::set_timer, "2", 9}});
   const auto code = [&](std::vector<step> steps) {
     return s.call("a", std::move(steps)).failure.code;
   };

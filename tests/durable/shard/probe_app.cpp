@@ -46,6 +46,9 @@ struct script_run {
       case verb::fail_before:
         if (now_ms < s.number) throw std::runtime_error("too early");
         return;
+      case verb::reject_before:
+        if (now_ms < s.number) rejection = "too early";
+        return;
       case verb::run_out:
         throw std::bad_alloc();
       case verb::respond:

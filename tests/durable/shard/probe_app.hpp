@@ -10,27 +10,28 @@
 namespace troupe::durable::shard_test {
 
 enum class verb : std::uint8_t {
-  note,          ///< appends `text` to the actor's notes
-  note_time,     ///< appends now()
-  note_random,   ///< appends random()
-  note_caller,   ///< appends caller()
-  reject,        ///< with `text`
-  fail,          ///< throws std::runtime_error(text)
-  fail_before,   ///< throws until now() reaches `number`
-  run_out,       ///< throws std::bad_alloc
-  respond,       ///< appends `number` bytes to the response
-  send,          ///< `inner` to the actor `text`
-  request,       ///< likewise
-  bounce,        ///< sends this whole script to the actor `text`
-  set_timer,     ///< named `text`, in `number` ms, with `inner`
-  cancel_timer,  ///< named `text`
-  effect,        ///< charge{text}, whose result the actor receives
-  notify,        ///< notice{text}, whose result it does not
-  publish,       ///< `text`
-  put,           ///< row `text` with `number` bytes
-  erase,         ///< row `text`
-  get,           ///< appends the row's size, or "none", to the response
-  scan,          ///< appends the keys from `text` on to the response, running `inner` at the first
+  note,           ///< appends `text` to the actor's notes
+  note_time,      ///< appends now()
+  note_random,    ///< appends random()
+  note_caller,    ///< appends caller()
+  reject,         ///< with `text`
+  fail,           ///< throws std::runtime_error(text)
+  fail_before,    ///< throws until now() reaches `number`
+  reject_before,  ///< rejects until then
+  run_out,        ///< throws std::bad_alloc
+  respond,        ///< appends `number` bytes to the response
+  send,           ///< `inner` to the actor `text`
+  request,        ///< likewise
+  bounce,         ///< sends this whole script to the actor `text`
+  set_timer,      ///< named `text`, in `number` ms, with `inner`
+  cancel_timer,   ///< named `text`
+  effect,         ///< charge{text}, whose result the actor receives
+  notify,         ///< notice{text}, whose result it does not
+  publish,        ///< `text`
+  put,            ///< row `text` with `number` bytes
+  erase,          ///< row `text`
+  get,            ///< appends the row's size, or "none", to the response
+  scan,           ///< appends the keys from `text` on to the response, running `inner` at the first
   destroy,
   cancel_effect,  ///< with the ID `number`
   unless_noted,   ///< runs `inner` if the actor has no notes

@@ -262,7 +262,8 @@ TEST_CASE("effects keep their IDs in another shard count, and no ID is issued ag
     ids.insert(effect_of[key_of(n)]);
   }
   old.call("1", {{verb::destroy}});
-  old.call("0", {{verb::send, "2", 0, {{verb::fail_before, "", start_ms + 1}, {verb::note, "r"}}}});
+  old.call("0",
+           {{verb::send, "2", 0, {{verb::reject_before, "", start_ms + 1}, {verb::note, "r"}}}});
   old.settle();
 
   auto next = old.into(to).into(from).into(to);
@@ -280,7 +281,7 @@ TEST_CASE("effects keep their IDs in another shard count, and no ID is issued ag
   CHECK_THAT(next.of("0").notes("0"), Catch::StartsWith(effect_of["0"] + "!the effect was cancel"));
   CHECK_FALSE(next.inspect("1").exists);
   CHECK(next.of("2").notes("2") == "r " + effect_of["2"] + "=charge");
-  CHECK(next.rows('b') + next.rows('f') + next.rows('l') == 0);
+  CHECK(next.rows('b') + next.rows('f') + next.rows('l') + next.rows('N') == 0);
   for (int n = 0; n < actor_count; ++n) {
     CHECK(ids.insert(next.of(key_of(n)).response(key_of(n), {{verb::effect, "pay"}})).second);
   }
@@ -410,8 +411,8 @@ TEST_CASE("indexes, expiry, run counts and start messages continue in another sh
   CHECK(keys_where(next, {"phase", hashed}) == "1 10 11 2 4 5 7 8 ");
   next.settle();
   CHECK(keys_where(next, {"rank", 1}) == "1 11 3 5 7 9 ");
-  CHECK(decode_value<ticket>(next.inspect("0").state).value().notes == "start");
-  CHECK(next.of("0").rows('S') == 1);
+  // Once for each version, and not again for the new shards.
+  CHECK(decode_value<ticket>(next.inspect("0").state).value().notes == "startstart");
   std::uint64_t running = 0;
   for (const auto& one : next.all) {
     for (const auto& runs : one.status().runs) running += runs.running;

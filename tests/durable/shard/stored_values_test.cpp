@@ -37,6 +37,7 @@ removal removal_of(row_kind kind) {
     case event_index:
     case dead_letter:
     case dead_letter_index:
+    case dead_letter_bytes:
     case inbox:
     case backlog:
     case turn:
@@ -120,7 +121,7 @@ void store_in_actor(inventory& rows) {
   s.call(marked_call({{verb::put, marker},
                       {verb::publish, marker},
                       {verb::set_timer, "t", 60'000, {noted}},
-                      {verb::send, marker, 0, {{verb::fail, marker}}},
+                      {verb::send, marker, 0, {{verb::reject, marker}}},
                       {verb::notify, marker}}));
   REQUIRE(
       s.apply(control_command{actor_action::erase, {"probe", "indexes the dead letters"}}).success);

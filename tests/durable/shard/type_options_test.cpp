@@ -209,20 +209,41 @@ TEST_CASE("an expiry reaches actors that are stored already, and can be shortene
   CHECK(s.rows('X') == 0);
 }
 
-TEST_CASE("a start message is delivered once, by the shard that owns its actor") {
+TEST_CASE("a start message is delivered at each version, by the shard that owns its actor") {
+  const bool repeats = GENERATE(true, false);
   const auto own = ticket_in_shard(1);
   const auto first =
       start_of(own, doing([](context& c, ticket& t) { t.notes += c.sender() ? "?" : "1"; }));
   const auto other = start_of(ticket_in_shard(0), noting("x"));
-  ticket_shard s({.starts = {first, other}, .shard_count = 2}, {}, codec::newest_group_level, 1);
+  ticket_shard s({.starts = {first, other}, .shard_count = 2}, {}, codec::group_level::level_7, 1);
   s.drain();
+  if (repeats) s.level = codec::newest_group_level;
+  s.tick(1);
+  s.activate({.starts = {first, other}, .shard_count = 2});  // as a new leader does
   s.activate({.version = 2, .shard_count = 2});
   s.activate({.version = 3, .starts = {first}, .shard_count = 2});
   s.activate({.version = 4, .starts = {start_of(own, noting("4"))}, .shard_count = 2});
   s.drain();
-  CHECK(s.notes_of(own) == "14");
+  CHECK(s.notes_of(own) == (repeats ? "114" : "14"));
   CHECK(s.status().actors == 1);
   CHECK(s.status().outgoing.count == 0);
+}
+
+TEST_CASE("a new version changes a schedule, and does not postpone one that stays the same") {
+  const auto begin = start_of("a", doing([](context& c, ticket& /*t*/) {
+                                const std::chrono::seconds every{c.version() < 3 ? 10 : 60};
+                                c.set_repeating_timer("job", every, noting("x"));
+                              }));
+  ticket_shard s({.starts = {begin}});
+  s.pass(0);
+  s.pass(7000);
+  s.activate({.version = 2, .starts = {begin}});
+  s.pass(0);
+  s.pass(3000);
+  CHECK(s.notes_of("a") == "x");
+  s.activate({.version = 3, .starts = {begin}});
+  s.pass(0);
+  CHECK(s.inspect("a").pending.at(0).time_ms == start_ms + 70'000);
 }
 
 TEST_CASE("options wait for level 3, and a driver's tick then applies them") {

@@ -19,6 +19,8 @@ class simulated_runs : simulated_cluster {
     for (auto& one : workers_) start_worker(one);
   }
 
+  using simulated_cluster::let_clocks_jump;
+
   broken_rules run() {
     for (int i = 0; i < run_count; ++i) after(below(fault_ms * 3 / 4), [this, i] { start(i); });
     for (int i = 0; i < 16; ++i) after(below(fault_ms), [this] { inject_fault(); });
@@ -39,6 +41,7 @@ class simulated_runs : simulated_cluster {
     json last_append{};
     std::string turn{};  ///< the one that it holds, if any
     std::uint64_t turn_ms = 0;
+    std::uint64_t clock_offset_ms = 0;  ///< of the cluster time in its last turn
   };
   using run_ptr = std::shared_ptr<owned_run>;
   struct worker {
@@ -189,6 +192,8 @@ class simulated_runs : simulated_cluster {
     run->turn.clear();
     run->turn_ms = now_ms_;
     if (appends < run->sent) return run->last_append;
+    run->clock_offset_ms = turn["now_ms"].get<std::uint64_t>() - now_ms_;
+    run->model.set_clock(turn["now_ms"].get<std::int64_t>());
     run->position = given["position"];
     for (const auto& attempt : run->model.take(given["records"])) run_attempt(w, key, attempt);
     auto records = run->model.take_unsent();
@@ -212,6 +217,7 @@ class simulated_runs : simulated_cluster {
     const auto ms = is_faulty(8) ? below(2500) : below(200);
     as_worker(w, w.name, ms, [this, &w, key, attempt, run = w.runs[key]] {
       if (const auto at = w.runs.find(key); at == w.runs.end() || at->second != run) return;
+      run->model.set_clock(static_cast<std::int64_t>(now_ms_ + run->clock_offset_ms));
       run->model.end_attempt(attempt.step, !attempt.is_at_most_once && below(4) == 0);
       if (run->turn.empty()) return;
       run->turn_ms = now_ms_;
@@ -232,6 +238,7 @@ class simulated_runs : simulated_cluster {
     constexpr std::array plans{"lllk|ll", "eee|o|l", "g|ol|g",  "ccc|cc|ss|cc|ccc",
                                "llk|sll", "kk|c",    "o|o|o|o", "sgc|oe"};
     const auto key = "r" + std::to_string(number);
+    if (do_clocks_jump_) return watch(key, "e|r|ee|r|e|s|r|c|e|r|e|r|e");
     watch(key, plans.at(static_cast<std::size_t>(number) % plans.size()));
     if (number % 4 != 0) return;
     interrupted_.insert(key);
@@ -356,6 +363,14 @@ TEST_CASE("live runs end although their app is paused again and again") {
   const auto seed = GENERATE(range(1U, 5U));
   CAPTURE(seed);
   CHECK(simulated_runs(seed, false, true).run() == broken_rules{});
+}
+
+TEST_CASE("a run's time never goes back over a restart while the leaders' clocks jump") {
+  const auto seed = GENERATE(range(1U, 5U));
+  CAPTURE(seed);
+  simulated_runs sim(seed, false);
+  sim.let_clocks_jump();
+  CHECK(sim.run() == broken_rules{});
 }
 
 TEST_CASE("live runs end when restores discard what their workers have seen") {

@@ -12,7 +12,7 @@ std::vector<model_run::attempt> model_run::take(const json& records) {
 
 void model_run::take_record(const json& record) {
   const auto kind = record.at("kind").get<std::string>();
-  if (kind == "start") plan_ = record.at("input").at("plan");
+  if (kind == "start") begin(record);
   if (kind == "signal") signals_.insert(record.at("number").get<int>());
   if (kind == "cancel") cancellation_ = record.at("number");
   if (kind == "deliver") replayed_.push_back(record);
@@ -27,6 +27,16 @@ void model_run::take_record(const json& record) {
   step.is_running = false;
   --step.attempts;
   std::erase_if(unconfirmed_, [&](const attempt& one) { return record["step"] == one.step; });
+}
+
+void model_run::begin(const json& start) {
+  plan_ = start.at("input").at("plan");
+  time_ms_ = start.at("time_ms");
+  if (!plan_.starts_with('@')) return;
+  has_ended_ = time_ms_ < std::stoll(plan_.substr(1));
+  if (has_ended_)
+    unsent_.push_back({{"kind", "end"}, {"phase", "stuck"}, {"error", "time went back"}});
+  plan_.erase(0, plan_.find('|') + 1);
 }
 
 void model_run::end_step(int number, const std::string& state) {
@@ -75,7 +85,7 @@ void model_run::start_step(char kind) {
 }
 
 json model_run::next_delivery() const {
-  json record{{"kind", "deliver"}, {"time_ms", 1}};
+  json record{{"kind", "deliver"}, {"time_ms", std::max(time_ms_, clock_ms_)}};
   if (cancellation_ != 0 && !is_cancelled_) {
     record["record"] = cancellation_;
     return record;
@@ -96,6 +106,7 @@ json model_run::next_delivery() const {
 
 void model_run::deliver(const json& record) {
   const auto number = record.value("step", 0);
+  time_ms_ = record.at("time_ms");
   order_ += static_cast<char>('a' + number);
   awaited_.erase(number);
   signals_.erase(record.value("record", 0));
@@ -116,6 +127,10 @@ void model_run::run_function() {
       json record{{"kind", "end"}, {"phase", is_cancelled_ ? "failed" : "completed"}};
       record[is_cancelled_ ? "error" : "value"] = is_cancelled_ ? "cancelled" : order_;
       unsent_.push_back(std::move(record));
+    } else if (awaited_.empty() && plan_.starts_with('r')) {
+      has_ended_ = true;
+      const auto rest = '@' + std::to_string(time_ms_) + plan_.substr(1);
+      unsent_.push_back({{"kind", "restart"}, {"input", {{"plan", rest}}}});
     } else if (awaited_.empty()) {
       const auto round = plan_.substr(0, plan_.find('|'));
       plan_.erase(0, round.size() + 1);

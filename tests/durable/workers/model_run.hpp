@@ -6,6 +6,9 @@
 //
 //   e  an effect    o  one that must run at most once    l  one with a limit
 //   s  a sleep      g  a signal      c  a call           k  a child with the plan "l|o"
+//
+// The round "r" restarts the run with the rest of its plan, after "@" and the function's time. The
+// run is stuck if it then continues at an earlier time.
 #pragma once
 
 #include <deque>
@@ -31,6 +34,8 @@ class model_run {
 
   /// Takes the records of a turn, and returns the attempts that it confirms.
   std::vector<attempt> take(const json& records);
+  /// The worker's estimate of cluster time, for the deliveries that follow.
+  void set_clock(std::int64_t now_ms) { clock_ms_ = now_ms; }
   void end_attempt(int number, bool has_failed);
   /// Runs the function until it waits, and returns the records that have not been sent.
   json take_unsent();
@@ -50,6 +55,7 @@ class model_run {
   };
 
   void take_record(const json& record);
+  void begin(const json& start);
   void start_step(char kind);
   /// Null if the function has to wait.
   [[nodiscard]] json next_delivery() const;
@@ -61,6 +67,8 @@ class model_run {
   bool offers_;
   std::string plan_;  ///< what is left of it
   std::map<int, model_step> steps_;
+  std::int64_t clock_ms_ = 0;
+  std::int64_t time_ms_ = 0;  ///< the function's
   int started_ = 0;
   int arrivals_ = 0;
   std::set<int> awaited_;

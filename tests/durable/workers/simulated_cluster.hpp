@@ -52,6 +52,7 @@ class simulated_cluster {
     std::map<std::uint64_t, std::function<void(raft::expected<take_reply, error>)>> takes;
     std::map<std::uint64_t, std::function<void(exchange_reply)>> exchanges;
     std::uint64_t wake_ms = never_ms;
+    std::uint64_t clock_ahead_ms = 0;  ///< of its estimate of cluster time
     bool is_up = true;
   };
   using node_ptr = std::shared_ptr<node>;
@@ -77,7 +78,22 @@ class simulated_cluster {
     next.mapped()();
   }
 
+  /// From now on, the leaders' clocks jump in both directions while there are faults.
+  void let_clocks_jump() {
+    do_clocks_jump_ = true;
+    for (int i = 0; i < 60; ++i) {
+      after(below(fault_ms), [this] {
+        const auto& leader = shards_[below(shard_count)]->leader;
+        leader->clock_ahead_ms = below(2) == 0 ? below(50) : below(3000);
+      });
+    }
+  }
+
   // ---- shards ----
+
+  [[nodiscard]] std::uint64_t cluster_time_ms(std::uint32_t index) const {
+    return 1'000'000 + now_ms_ + shards_[index]->leader->clock_ahead_ms;
+  }
 
   void elect(std::uint32_t index) {
     auto& g = *shards_[index];
@@ -94,7 +110,7 @@ class simulated_cluster {
   void drive(std::uint32_t index) {
     const auto drives = shards_[index]->drives;
     drives->observe(shards_[index]->main.status());
-    auto out = drives->take_output(1'000'000 + now_ms_);
+    auto out = drives->take_output(cluster_time_ms(index));
     for (auto& sent : out.requests) {
       send({0, sent.to_shard.value_or(index), sent.is_query, std::move(sent.bytes)},
            [this, index, drives, id = sent.id](const result& r) {
@@ -111,6 +127,7 @@ class simulated_cluster {
       const bool is_old =
           history != history_ && operation_of(request.bytes) != operation::turn_done;
       if (is_old || is_faulty(30)) return done(raft::unexpected(lost));
+      if (do_clocks_jump_) shards_[request.shard]->main.clock_ms = cluster_time_ms(request.shard);
       const auto got = request.is_query ? shards_[request.shard]->main.query(request.bytes)
                                         : apply(request.shard, request.bytes);
       result outcome = raft::unexpected(is_faulty(30) ? lost : error{got.code, got.error, {}});
@@ -124,7 +141,7 @@ class simulated_cluster {
   virtual reply apply(std::uint32_t index, std::string bytes) {
     auto& g = *shards_[index];
     if (below(20) == 0) g.other.restart();
-    g.main.stamp.time_ms = g.other.stamp.time_ms = 1'000'000 + now_ms_;
+    g.main.stamp.time_ms = g.other.stamp.time_ms = cluster_time_ms(index);
     auto response = g.main.apply_bytes(bytes);
     if (g.other.apply_bytes(std::move(bytes)).data != response.data) {
       broken_.insert("replicas agree");
@@ -215,6 +232,7 @@ class simulated_cluster {
 
   std::mt19937_64 random_;
   const bool is_pinned_;
+  bool do_clocks_jump_ = false;
   const std::vector<std::uint64_t> node_ids_{1, 2, 3};
   const std::vector<registration_ptr> apps_;
   std::uint64_t now_ms_ = 1;

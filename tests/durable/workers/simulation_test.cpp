@@ -14,8 +14,8 @@ namespace {
 /// Changes a finished turn before the shard sees it, given the basis that it has now.
 using planted_bug = std::function<void(turn_basis& sent, const turn_basis& current)>;
 
-/// Each call adds a line with a random suffix to one log, and sends a copy to another. Version 2
-/// ends its lines with '!', and counts them in a field that version 1 does not have.
+/// Each call adds a line with its time and a random suffix to one log, and sends a copy to another.
+/// Version 2 ends its lines with '!', and counts them in a field that version 1 does not have.
 class simulated_workers : simulated_cluster {
  public:
   /// With an odd seed the app is pinned, and an operator switches between the versions.
@@ -25,6 +25,8 @@ class simulated_workers : simulated_cluster {
         bug_(std::move(bug)) {
     for (auto& one : workers_) start_worker(one);
   }
+
+  using simulated_cluster::let_clocks_jump;
 
   broken_rules run() {
     for (int i = 0; i < 80; ++i) after(below(fault_ms), [this, i] { call(i); });
@@ -119,11 +121,15 @@ class simulated_workers : simulated_cluster {
     auto results = json::array();
     for (const auto& item : turn["items"]) {
       if (is_faulty(10)) {
-        if (below(2) == 0) results.push_back({{"retry_ms", below(500)}});
+        if (below(2) == 0) {
+          const auto pause_ms = below(500);
+          results.push_back({{"retry_ms", pause_ms}});
+          if (pause_ms % 2 == 0) results.back()["error"] = "reset";
+        }
         break;
       }
       const auto line = item["params"]["line"].get<std::string>();
-      auto added = line + ':' + std::to_string(random_());
+      auto added = line + ':' + turn["now_ms"].dump() + ':' + std::to_string(random_());
       if (state.contains("note")) {
         added += '!';
         state["note"] = state["note"].get<std::string>() + '!';
@@ -222,15 +228,21 @@ class simulated_workers : simulated_cluster {
       if (g->main.state.keys() != g->other.state.keys()) broken_.insert("replicas agree");
       if (g->main.status().schema_version != 2) broken_.insert("the upgrade ends");
       if (!g->main.dead_letters().empty()) broken_.insert("no dead letters");
+      if (g->main.status().backlogs.paused(pause_reason::exception).count != 0) {
+        broken_.insert("all work ends");
+      }
     }
     std::multiset<std::string> handled;
     std::set<std::string> lines;
     for (std::uint64_t i = 0; i < 5; ++i) {
       const auto& shard = group_of(key_of(i)).main;
       std::string note;
+      std::uint64_t time_ms = 0;
       for (const auto& line : shard.lines(key_of(i))) {
         handled.insert(line.substr(0, line.find(':')));
         lines.insert(line);
+        const auto before_ms = std::exchange(time_ms, std::stoull(line.substr(line.find(':') + 1)));
+        if (time_ms < before_ms) broken_.insert("an actor's time never goes back");
         if (line.ends_with('!')) note += '!';
       }
       const auto state = shard.read<inspect_reply>(inspect_query{{"Log", key_of(i)}}).state;
@@ -276,6 +288,24 @@ TEST_CASE("results from the history that a restore or rescue has lost are ignore
   const auto seed = GENERATE(range(1U, 9U));
   CAPTURE(seed);
   CHECK(simulated_workers(seed, true).run() == broken_rules{});
+}
+
+TEST_CASE("an actor's time never goes back while the leaders change and their clocks jump") {
+  const auto seed = GENERATE(range(1U, 9U));
+  CAPTURE(seed);
+  simulated_workers sim(seed, seed > 6);
+  sim.let_clocks_jump();
+  CHECK(sim.run() == broken_rules{});
+}
+
+TEST_CASE("the simulation finds a shard that forgets the time of a turn") {
+  bool is_found = false;
+  for (unsigned seed = 1; seed < 20 && !is_found; ++seed) {
+    simulated_workers sim(seed, false, [](auto& sent, const auto&) { sent.time_ms = 0; });
+    sim.let_clocks_jump();
+    is_found = sim.run().contains("an actor's time never goes back");
+  }
+  CHECK(is_found);
 }
 
 TEST_CASE("the simulation finds a shard that accepts stale turns") {

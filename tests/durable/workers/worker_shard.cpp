@@ -33,8 +33,8 @@ json turns_as_json(const registration& app, std::vector<turn> turns) {
 parsed_exchange parse_as(const registration_ptr& app, json body, fidelity detail) {
   body.emplace("worker", "w");
   body["registration"] = app->name();
-  auto parsed =
-      parse_exchange(body.dump(), [&](const std::string& /*name*/) { return app; }, detail);
+  auto parsed = parse_exchange(
+      body.dump(), [&](const std::string& /*name*/) { return app; }, detail);
   if (!parsed) throw std::runtime_error(parsed.error().message);
   return *std::move(parsed);
 }
@@ -64,6 +64,7 @@ void worker_shard::restart() {
   processor_ = std::make_unique<shard>(
       definition_of(*app), [this](const commit_summary& latest) { summary = latest; }, limits_,
       shard_index_);
+  processor_->set_query_clock([this] { return clock_ms; });
   processor_->loaded(*state.view());
 }
 

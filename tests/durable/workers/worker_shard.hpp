@@ -71,6 +71,7 @@ class worker_shard {
   codec::group_level level;
   std::uint64_t index = 1;
   std::uint64_t term = 1;
+  std::uint64_t clock_ms = 0;  ///< the node's estimate of cluster time, for queries
 
   persistence::memory_space state;
   commit_summary summary;         ///< of the last entry; empty if that wrote nothing
