@@ -17,6 +17,10 @@ inline constexpr std::string_view lane_limit_start = "the group has its limit ";
 /// Follows the number in the error that starts with lane_limit_start.
 inline constexpr std::string_view lane_limit_mark = " recent callers;";
 
+// For a run, which must not take these responses for a rejection.
+inline constexpr std::string_view purged_request = "an operator purged the request";
+inline constexpr std::string_view deleted_receiver = "an operator deleted the receiver";
+
 // For troupectl, which exports runs.
 inline constexpr std::string_view journal_replaced_mark = "has been replaced";
 inline constexpr std::string_view missing_run_end = "does not exist";

@@ -68,7 +68,8 @@ raft::expected<bool, failure> export_run(session& s, const actor_arguments& run)
   }
   if (line) {
     const auto phase = std::string_view(*line).substr(line->find(R"(,"phase":")") + 1);
-    if (!phase.starts_with(R"("phase":"running")") && !phase.starts_with(R"("phase":"stuck")")) {
+    if (!phase.starts_with(R"("phase":"running")") && !phase.starts_with(R"("phase":"stuck")") &&
+        !phase.starts_with(R"("phase":"completed","held":true)")) {
       return false;
     }
     std::cout << *line << '\n';
@@ -90,23 +91,31 @@ outcome export_runs(session& s, const run_arguments& given) {
   for (const auto& type : *types) {
     run.type = type;
     std::unordered_set<std::string> exported;
-    // The index spares a walk through all finished runs. Stuck ones are listed twice, so that a run
+    outcome each;
+    const auto export_page = [&](const nlohmann::json& page) {
+      for (const auto& one : page.at(page.contains("runs") ? "runs" : "keys")) {
+        run.key = (one.is_object() ? one.at("key") : one).get<std::string>();
+        if (!exported.insert(run.key).second) continue;
+        const auto is_printed = export_run(s, run);
+        if (!is_printed) each = raft::unexpected<failure>(is_printed.error());
+        if (!is_printed || (*is_printed && --left == 0) || !std::cout.good()) return false;
+      }
+      return true;
+    };
+    // The index spares a walk through the failed runs. Stuck ones are listed twice, so that a run
     // that is resumed or gets stuck meanwhile is not missed.
-    for (const std::string phase : {"stuck", "running", "stuck"}) {
+    constexpr std::string_view stuck = "where.phase=stuck";
+    constexpr std::string_view held = "runs=list&phase=completed&held=true";
+    for (const auto wanted : {stuck, std::string_view("where.phase=running"), held, stuck}) {
       const auto target = [&] {
-        return run.type_target() + "?limit=1000&where.phase=" + phase + given.filter_query();
+        return (run.type_target() + "?limit=1000&").append(wanted) + given.filter_query();
       };
-      outcome each;
-      const auto listed = visit_run_pages(s, "GET", target, [&](const nlohmann::json& page) {
-        for (const auto& key : page.at("keys")) {
-          run.key = key.get<std::string>();
-          if (!exported.insert(run.key).second) continue;
-          const auto is_printed = export_run(s, run);
-          if (!is_printed) each = raft::unexpected<failure>(is_printed.error());
-          if (!is_printed || (*is_printed && --left == 0) || !std::cout.good()) return false;
-        }
-        return true;
-      });
+      auto listed = visit_run_pages(s, "GET", target, export_page);
+      if (!listed && wanted == held && listed.error().code == "invalid_argument") {
+        std::cerr << "troupectl: warning: a node of 0.6.0 cannot list the completed runs of "
+                  << printable(type) << " that their parents may still undo\n";
+        continue;
+      }
       if (!listed || !each || left == 0 || !std::cout.good()) return listed ? each : listed;
     }
   }

@@ -15,13 +15,14 @@ namespace {
 constexpr std::size_t key_room = 20;
 
 /// A request is `before_key`, the key and `after_key`. The response has a number after `prefix`,
-/// unless that is "null".
+/// unless it only starts a run.
 struct request_form {
   std::string before_key;
   std::string after_key;
   std::string prefix;
   bool has_key_in_body = false;        ///< `after_key` then ends with `key_room` and a brace
   std::size_t idempotency_key_at = 0;  ///< in `after_key`, where it has `key_room`; 0: none
+  bool is_start = false;
 };
 
 request_form form_of(const call_settings& settings) {
@@ -50,7 +51,7 @@ request_form form_of(const call_settings& settings) {
     return {"POST /chain/", "/run" + with_body(input + std::string(key_room, ' ') + "}"), "", true};
   }
   if (settings.operation == "sleep") {
-    return {"POST /actors/v1/bench/asleep/", "/start" + with_body("{}"), "null"};
+    return {"POST /actors/v1/bench/asleep/", "/start" + with_body("{}"), "", false, 0, true};
   }
   if (settings.operation == "put") return {"PUT /kv/v1/", with_body("12345678"), R"({"version":)"};
   throw std::runtime_error(settings.operation + " does not work with --http");
@@ -96,7 +97,7 @@ class http_caller {
     const auto body = response_->body_start();
     std::uint64_t number = key_;  // stands for the result of a run that has only started
     if (response_->status() != 200 || !body.starts_with(form_.prefix) ||
-        (form_.prefix != "null" &&
+        (!form_.is_start &&
          std::from_chars(body.data() + form_.prefix.size(), body.data() + body.size(), number).ec !=
              std::errc{})) {
       return loop_.fail("status " + std::to_string(response_->status()) + ": " + std::string(body));

@@ -85,6 +85,7 @@ inline constexpr auto finding_kinds = std::to_array<finding_kind>({
     {"effect_overdue", "effect"},
     {"effect_failing", "effect", severity::warning, true},
     {"workflow_stuck", "workflow"},
+    {"workflow_waiting", "workflow"},
     {"workflow_version", "workflow"},
     {"channel_gap", "channel gap"},
 

@@ -439,6 +439,12 @@ document call_operation(const std::string& actor, const std::string& name,
           {"responses", responses}};
 }
 
+void describe_start_response(document& call) {
+  call["responses"]["200"]["description"] = "Whether a run has begun.";
+  call["responses"]["200"]["content"] =
+      json_content(object_with({{"started", {{"type", "boolean"}}}}));
+}
+
 /// `call` is the operation of that signal alone.
 document start_signal_operation(const schema& active, const std::string& actor,
                                 const std::string& signal, document call, openapi_types& types) {
@@ -454,6 +460,7 @@ document start_signal_operation(const schema& active, const std::string& actor,
   add("input", "start");
   add("signal", signal);
   call["requestBody"] = {{"content", json_content(body)}, {"required", body.contains("required")}};
+  describe_start_response(call);
   return call;
 }
 
@@ -462,14 +469,11 @@ document start_again_operation(const std::string& actor, document call) {
   const auto id = call["operationId"].get<std::string>();
   // Not TYPE_start_again, which could take the ID of a signal.
   call["operationId"] = "again_" + id;
-  call["summary"] = call["summary"].get<std::string>() + "; replace a run of " + actor +
-                    " that has ended";
+  call["summary"] =
+      call["summary"].get<std::string>() + "; replace a run of " + actor + " that has ended";
   for (auto& one : call["parameters"]) {
     if (one["name"] == "Idempotency-Key") one["required"] = true;
   }
-  call["responses"]["200"]["description"] = "Whether a run has begun.";
-  call["responses"]["200"]["content"] =
-      json_content(object_with({{"started", {{"type", "boolean"}}}}));
   return call;
 }
 
@@ -628,6 +632,7 @@ std::string openapi_document(const schema& active, const openapi_options& option
         add("/{key}/" + start_signal_name(name), "post", std::move(both));
       }
       if (actor.is_workflow && name == "start") {
+        describe_start_response(call);
         add("/{key}/" + with_key_reuse(name), "post", start_again_operation(type, call));
       }
       add("/{key}/" + name, "post", std::move(call));

@@ -86,6 +86,7 @@ class bulk_move {
     if (actor.run == counted_run::none) return;
     auto& runs = runs_of_version(w.record.status.runs, actor.run_version);
     ++(actor.run == counted_run::stuck ? runs.stuck : runs.running);
+    if (actor.run == counted_run::waiting) ++w.record.status.restart_waits.count;
   }
 
   /// Rows without an owner are those of destroyed actors, and the records of row types.

@@ -20,6 +20,7 @@ std::string journal_page_json(const app_definition& app, const schema& active,
     add.text("type", run.type);
     add.text("key", run.key);
     add.text("phase", found.phase);
+    if (found.is_held) add.json("held", "true");
     add.number("version", found.version);
     add.text("error", found.error);
   }

@@ -61,6 +61,7 @@ class record_reader {
   std::string read(const json_object& in) {
     if (in.text("kind") == progress_name) return read_progress(in);
     if (in.text("kind") == undo_record_name) return read_undo(in);
+    if (in.text("kind") == give_up_record_name) return read_give_up(in);
     run_record out{.kind = static_cast<record_kind>(choice_in(in, "kind", record_names) + 1)};
     out.step = static_cast<step_number>(in.number("step", 1, UINT32_MAX, 0));
     switch (out.kind) {
@@ -103,7 +104,8 @@ class record_reader {
         read_end(in, out);
         break;
       case record_kind::restart:
-        in.allow({"kind", "input", "has_undo"});
+        in.allow({"kind", "input", "has_undo", "refused"});
+        if (in.flag("refused")) out.flags |= record_flag::refused;
         if (in.flag("has_undo")) out.flags |= record_flag::has_undo;
         out.value = message_in(in, "input", type_, "start");
         break;
@@ -184,7 +186,8 @@ class record_reader {
 
   void read_end(const json_object& in, run_record& out) {
     in.allow({"kind", "phase", "value", "error", "steps", "caught", "can_undo", "undone",
-              "has_undo", "left_work"});
+              "has_undo", "left_work", "refused"});
+    if (in.flag("refused")) out.flags |= record_flag::refused;
     out.how = choice_in(in, "phase", ending_names);
     out.value = out.how == as_how(run_ending::completed)
                     ? value_in(in, "value", result_type_of(active_, type_))
@@ -216,6 +219,12 @@ class record_reader {
          .name = undo_record_name,
          .value = in.text("error"),
          .check = steps_in(in)});
+  }
+
+  std::string read_give_up(const json_object& in) {
+    in.allow({"kind", "steps"});
+    return encode_record(
+        {.kind = record_kind::event, .name = give_up_record_name, .check = steps_in(in)});
   }
 
   /// It travels as an event without a step, which all releases reject alike below level 5.
@@ -265,10 +274,12 @@ class record_writer {
           add_.number("level", record.has(record_flag::level_7) ? 7U : below_7);
         }
         if (record.has(record_flag::strict)) add_.json("strict", "true");
+        if (record.has(record_flag::rules_8)) add_.number("rules", 8);
         if (record.has(record_flag::has_ended)) add_.json("has_ended", "true");
         break;
       case record_kind::resume:
         if (record.has(record_flag::undoes)) add_.json("undoes", "true");
+        if (record.has(record_flag::demanded)) add_.json("demanded", "true");
         break;
       case record_kind::signal:
         add_.text("name", record.name);

@@ -60,6 +60,35 @@ bool stop_earlier_children(context_backend& backend, child_reach reach,
   return rows.size() == stopped_children_max;
 }
 
+bool mark_as_stopped(context_backend& backend, const child_link& child) {
+  for (const char kind : {unshielded_child, shielded_child}) {
+    auto run = backend.get_row(earlier_children_table, kind + child.id);
+    if (!run) continue;
+    backend.erase_row(earlier_children_table, kind + child.id);
+    backend.put_row(earlier_children_table, cancelled_child + child.id, *std::move(run));
+    return true;
+  }
+  return false;
+}
+
+bool has_stopped_children(const context_backend& backend) {
+  bool is_found = false;
+  backend.scan_rows(earlier_children_table, {}, [&](std::string_view key, std::string_view) {
+    is_found = key.starts_with(cancelled_child);
+    return false;
+  });
+  return is_found;
+}
+
+std::string any_earlier_child(const context_backend& backend) {
+  std::string found;
+  backend.scan_rows(earlier_children_table, {}, [&](std::string_view, std::string_view run) {
+    found = run;
+    return false;
+  });
+  return found;
+}
+
 bool has_earlier_children(const context_backend& backend) {
   return backend.count_rows(earlier_children_table) != 0;
 }

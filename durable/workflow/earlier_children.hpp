@@ -34,7 +34,12 @@ bool end_earlier_child(context_backend& backend, std::string_view id);
 /// Calls `stop` for one batch of those that it has yet to reach. Returns whether more may remain.
 bool stop_earlier_children(context_backend& backend, child_reach reach,
                            const std::function<void(const child_link&)>& stop);
+/// Notes that this child is about to be stopped. Returns false if it has no row, or was stopped.
+bool mark_as_stopped(context_backend& backend, const child_link& child);
 [[nodiscard]] bool has_earlier_children(const context_backend& backend);
+[[nodiscard]] bool has_stopped_children(const context_backend& backend);
+/// The "TYPE/KEY" of any of them; empty if there is none.
+[[nodiscard]] std::string any_earlier_child(const context_backend& backend);
 void forget_earlier_children(context_backend& backend);
 
 }  // namespace troupe::durable

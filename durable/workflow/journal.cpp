@@ -227,7 +227,8 @@ journal_step& journal::end_step(step_number number, step_state how, arrival when
   auto& ended = change_step(number);
   ended.state = how;
   ended.ended = when;
-  if (how != step_state::abandoned && ended.place.number == 0) ended.place = when;
+  const bool may_end_wait = how != step_state::abandoned || ended.request.kind == step_kind::child;
+  if (may_end_wait && ended.place.number == 0) ended.place = when;
   totals_.pending.erase(number);
   return ended;
 }

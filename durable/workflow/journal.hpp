@@ -58,6 +58,8 @@ inline constexpr std::string_view deadline_name = "deadline";
 /// The name of the sleep that precedes the undo steps of a run with held children. It lasts until
 /// nothing runs in them.
 inline constexpr std::string_view children_wait_name = "children";
+/// With rules 8, the name of the sleep that precedes all undo steps; see run_stopping.cpp.
+inline constexpr std::string_view stopping_name = "stopping";
 
 /// What a replay must repeat exactly.
 struct step_request {
@@ -186,6 +188,18 @@ inline constexpr std::uint32_t needs_sdk_7 = 1024;
 inline constexpr std::uint32_t left_work = 2048;
 /// Its function has restarted, and is replayed once nothing runs in its children.
 inline constexpr std::uint32_t awaits_children = 4096;
+// From level 8.
+/// Its journal is strict, and follows the rules in docs/specification/workflows.md rather than an
+/// earlier rule. A restart decides this anew.
+inline constexpr std::uint32_t rules_8 = 8192;
+/// Its owner has stopped it. It then undoes itself only when asked, and is `held` until then.
+inline constexpr std::uint32_t stopped = 16384;
+/// It has failed, and tells its owner once nothing runs in it.
+inline constexpr std::uint32_t owes_report = 32768;
+/// Its restart has waited for so long that health reports it.
+inline constexpr std::uint32_t waits_long = 65536;
+/// Only in a report: it has failed by a rejection or a cancellation, and has left no work.
+inline constexpr std::uint32_t rejected = 131072;
 }  // namespace run_mark
 
 /// The part that changes in place.
@@ -195,7 +209,7 @@ struct journal_header {
   std::uint64_t first_input_hash = 0;
   std::int64_t started_ms = 0;
   std::int64_t restarted_ms = 0;  ///< the start of this journal
-  std::int64_t ended_ms = 0;
+  std::int64_t ended_ms = 0;      ///< or, while its restart waits, when it next reports that
   run_parent parent{};
   // Of a C++ function's last pass.
   std::uint64_t progress = 0;          ///< see replay::log()

@@ -53,6 +53,7 @@ std::vector<step_number> live_run::steps_to_repair() {
     });
     return named;
   }
+  if (has_rules_8()) return {};  // the engine has made the run stuck, and no step has
   auto numbers = live_.unanswered.first(repeated_steps_max);
   if (numbers.empty() && state_.phase == run_phase::failed) return {};
   for (const auto number : live_.undelivered.first(repeated_steps_max)) numbers.push_back(number);
@@ -78,6 +79,10 @@ bool live_run::repeat_steps(const std::vector<step_number>& numbers, bool is_ret
   for (const auto number : numbers) {
     const auto& step = journal_.step(number);
     if (!step.is_repeatable(is_retry) || bytes > repeated_bytes_max) continue;
+    // An actor has a limit of timers, so a sleep that has failed at the run's own stays failed.
+    if (step.request.kind == step_kind::sleep && has_rules_8() && live_.timers >= step_timers_max) {
+      continue;
+    }
     if (step.request.kind != step_kind::effect) bytes += journal_.arguments_of(number).size();
     const bool retries_child =
         backend_.supports(codec::feature::step_repair) && may_have_started_child(journal_, number);
@@ -102,7 +107,7 @@ void live_run::continue_run(bool undoes) {
     live_.earlier_version = std::exchange(state_.version, backend_.version());
   }
   live_.needs_own_version = false;
-  repeat_steps(numbers, false);
+  repeat_steps(numbers, !undoes && is_final_step(numbers));
   tell({.kind = record_kind::resume, .flags = undoes ? record_flag::undoes : 0});
   change_.has_progress = true;
 }
@@ -160,7 +165,8 @@ bool live_run::repeat_failed_steps(const std::vector<step_number>& dropped) {
 }
 
 void live_run::replay_to_undo() {
-  tell({.kind = record_kind::resume, .flags = record_flag::undoes});
+  tell({.kind = record_kind::resume,
+        .flags = record_flag::undoes | (has_rules_8() ? record_flag::demanded : 0)});
   if (live_.running.empty()) remove_owner();
   change_.has_progress = true;
 }

@@ -87,8 +87,11 @@ void count_down(std::uint32_t& count) {
 }  // namespace
 
 live_run::live_run(const actor_address& run, run_state& state, live_backend& backend,
-                   journal& recorded)
-    : run_engine(run.type, state, backend, recorded), run_(run), shard_(backend) {
+                   journal& recorded, const schema* earlier)
+    : run_engine(run.type, state, backend, recorded),
+      run_(run),
+      shard_(backend),
+      earlier_(earlier) {
   if (!recorded.owner_state().empty()) {
     auto stored = decode_fields<live_header>(recorded.owner_state());
     if (!stored) fail_as_damaged(stored.error().message);
@@ -96,6 +99,13 @@ live_run::live_run(const actor_address& run, run_state& state, live_backend& bac
   }
   change_ = {.run = run, .was_queue = queue()};
   note_timer();
+}
+
+/// Every later version has the marker too, and no earlier one's workers get the run.
+bool live_run::declares_rules_8() const {
+  const auto& newest = backend_.active_schema();
+  const bool is_earlier = earlier_ != nullptr && backend_.version() < newest.version;
+  return handler_in(is_earlier ? *earlier_ : newest, run_.type, live_rules_8_name) != nullptr;
 }
 
 // ---- who must do what --------------------------------------------------------------------------
@@ -378,7 +388,11 @@ encoded_outcome live_run::handle_note(const work_item& item) {
   }
   if (journal_.header().parent.id == 0 || !has_parent(item.sender, note.tag)) return unchanged();
   if (item.name == live_release_name) return obey(parent_order::release);
-  return obey(item.name == live_cancel_name ? parent_order::cancel : parent_order::terminate);
+  if (item.name != live_cancel_name) return obey(parent_order::terminate);
+  for (const auto order : {parent_order::stop, parent_order::halt}) {
+    if (note.number == as_how(order)) return obey(order);
+  }
+  return obey(parent_order::cancel);
 }
 
 encoded_outcome live_run::respond(const work_item& response) {
@@ -403,19 +417,23 @@ encoded_outcome live_run::respond(const work_item& response) {
     journal_.change_step(number).stage = effect_stage::parked;
     return save();
   }
-  // An undone child fails with the cancellation, which is the success of the step that undoes it.
-  const bool has_undone = undoes_child(request) &&
-                          (code == error_code::ok || response.failure.message == cancelled_error);
-  if (has_undone || (detaches_child(request) && code == error_code::ok)) {
+  auto outcome = step_outcome{code == error_code::ok                ? step_state::completed
+                              : code == error_code::outcome_unknown ? step_state::uncertain
+                                                                    : step_state::failed};
+  if (has_rules_8()) {
+    const bool has_failed_run = code != error_code::ok && is_await(request);
+    outcome =
+        outcome_of(number, response.failure, has_failed_run ? marks_in(response.payload) : marks);
+  } else if (undoes_child(request) && response.failure.message == cancelled_error) {
+    outcome = {};  // an undone child fails with the cancellation
+  }
+  if (outcome.how == step_state::completed && (undoes_child(request) || detaches_child(request))) {
     end_step({.kind = record_kind::result,
               .flags = flags,
               .step = number,
               .how = as_how(step_state::completed)});
     return save();
   }
-  const auto how = code == error_code::ok                ? step_state::completed
-                   : code == error_code::outcome_unknown ? step_state::uncertain
-                                                         : step_state::failed;
   // An earlier SDK cannot decode a status that has this field.
   if (response.name == "status" && response.payload.find(undone_field) != std::string::npos &&
       backend_.supports(codec::feature::sdk_levels)) {
@@ -423,9 +441,9 @@ encoded_outcome live_run::respond(const work_item& response) {
   }
   // With the handler, whose result type a worker needs.
   end_step({.kind = record_kind::result,
-            .flags = flags | (response.has_thrown() ? record_flag::threw : 0),
+            .flags = flags | outcome.flags | (response.has_thrown() ? record_flag::threw : 0),
             .step = number,
-            .how = as_how(how),
+            .how = as_how(outcome.how),
             .name = response.name,
             .type = response.sender.type,
             .value = code == error_code::ok ? response.payload : response.failure.message});
@@ -631,9 +649,11 @@ bool live_run::follows_stop_rule() {
 
 void live_run::send_order(const child_link& child, parent_order order) {
   const auto stop = order == parent_order::terminate ? live_terminate_name : live_cancel_name;
+  const bool is_of_level_8 = order == parent_order::stop || order == parent_order::halt;
+  const std::uint32_t number = is_of_level_8 ? as_how(order) : 0;
   shard_.perform({.to = {std::string(child.type), std::string(child.key)},
                   .name = std::string(order == parent_order::release ? live_release_name : stop),
-                  .payload = encode_value(run_note{child.id})});
+                  .payload = encode_value(run_note{child.id, number})});
 }
 
 /// It also sets timers and asks for permits again, in case an operator has removed them.

@@ -99,8 +99,9 @@ struct live_header {
 
 class live_run final : public run_engine {
  public:
-  /// The arguments must outlive it.
-  live_run(const actor_address& run, run_state& state, live_backend& backend, journal& recorded);
+  /// The arguments must outlive it. After going back, `earlier` is the schema that is active.
+  live_run(const actor_address& run, run_state& state, live_backend& backend, journal& recorded,
+           const schema* earlier = nullptr);
 
   /// Any item for which is_for_engine() holds. `input_hash` is that of a start's payload.
   encoded_outcome handle(const work_item& item, std::uint64_t input_hash);
@@ -125,6 +126,8 @@ class live_run final : public run_engine {
 
  private:
   [[nodiscard]] journal_form new_form() const override { return journal_form::indexed; }
+  [[nodiscard]] bool declares_rules_8() const override;
+  void stick(std::string why) override { give_up(std::move(why), state_.version); }
   void proceed(record_kind arrived, std::string_view signal_name) override;
   void set_paused(bool is_paused) override;
   void pause_with_type() override;
@@ -210,6 +213,7 @@ class live_run final : public run_engine {
   [[nodiscard]] std::string reason_to_fail(const run_record& step);
   void record_progress(std::string_view value);
   void begin_undoing(const run_record& record);
+  void give_up_children(const run_record& record);
   void record_attempt(run_record record);
   void begin_attempt(run_record record);
   void accept_offer(step_number number);
@@ -230,6 +234,7 @@ class live_run final : public run_engine {
 
   const actor_address& run_;
   live_backend& shard_;
+  const schema* earlier_;
   live_header live_;
   run_change change_;
   bool responds_later_ = false;

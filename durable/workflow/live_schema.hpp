@@ -26,6 +26,8 @@ inline constexpr std::string_view live_settled_name = "troupe_run_settled";
 /// From level 6, the record with which a worker begins to undo a run travels as an event with this
 /// name, and is not stored.
 inline constexpr std::string_view undo_record_name = "undo";
+/// From level 8, likewise the record with which it gives up children.
+inline constexpr std::string_view give_up_record_name = "give_up";
 
 inline constexpr std::string_view acquire_name = "acquire";
 inline constexpr std::string_view release_name = "release";

@@ -34,6 +34,9 @@ constexpr std::size_t reserved_steps = 1000;
 constexpr std::size_t reserved_bytes = std::size_t{8} << 20U;
 constexpr std::size_t check_bytes_max = 64;
 
+/// read_append() starts the error for an append that it rejects in the same way.
+constexpr std::string_view invalid_records_start = "the worker's records are invalid: ";
+
 /// An append breaks a rule. The records before that one count.
 struct broken_rule {
   std::string why;
@@ -244,7 +247,7 @@ void live_run::append(const run_append& sent, std::uint32_t worker_version) {
       append_record(record, worker_version);
     }
   } catch (const broken_rule& broken) {
-    give_up("the worker's records are invalid: " + broken.why, worker_version);
+    give_up(std::string(invalid_records_start) + broken.why, worker_version);
     remove_owner();
   }
   const auto idle_until_ms = now_ms + ownership_ms;
@@ -269,6 +272,9 @@ void live_run::append_record(run_record record, std::uint32_t worker_version) {
   if (record.kind == record_kind::event && record.name == undo_record_name &&
       backend_.supports(codec::feature::run_endings)) {
     return begin_undoing(record);
+  }
+  if (record.kind == record_kind::event && record.name == give_up_record_name && has_rules_8()) {
+    return give_up_children(record);
   }
   require_rule(record.step <= journal_.totals().steps,
                "a record names a step that has not started");
@@ -371,7 +377,8 @@ std::string live_run::reason_to_fail(const run_record& step) {
   const auto& totals = journal_.totals();
   const auto limits = journal_.limits();
   const auto kind = static_cast<step_kind>(step.how);
-  if (kind == step_kind::sleep && live_.timers >= step_timers_max) {
+  const bool precedes_undo = has_rules_8() && step.name == stopping_name;
+  if (kind == step_kind::sleep && live_.timers >= step_timers_max && !precedes_undo) {
     return "a run may have at most " + std::to_string(step_timers_max) + " pending sleeps";
   }
   const bool is_full = totals.steps >= limits.steps_max || !journal_.has_room(step.value.size());
@@ -404,6 +411,7 @@ void live_run::start_step(run_record record) {
   }
   if (why.empty()) return dispatch(number);
   tell({.kind = record_kind::result,
+        .flags = has_rules_8() ? record_flag::threw | record_flag::not_begun : 0,
         .step = number,
         .how = as_how(step_state::failed),
         .value = why});
@@ -434,6 +442,19 @@ void live_run::begin_undoing(const run_record& record) {
     require_rule(journal_.step(number).request.kind == step_kind::child,
                  "an undo record names a step that is not a child");
     stop_child(number, false);
+  }
+}
+
+/// Each owner that reaches this place sends it too.
+void live_run::give_up_children(const run_record& record) {
+  if (state_.phase != run_phase::running) return;
+  const auto children = decode_fields<step_set>(record.check);
+  for (const auto number : children ? children->first(SIZE_MAX) : std::vector<step_number>()) {
+    require_rule(
+        number <= journal_.totals().steps && journal_.step(number).request.kind == step_kind::child,
+        "a give_up record names a step that is not a child");
+    journal_.change_step(number).flags |= record_flag::given_up;
+    give_up_child(number);
   }
 }
 
@@ -615,6 +636,14 @@ void live_run::end(const run_record& record, std::uint32_t worker_version) {
   const auto how = static_cast<run_ending>(record.how);
   if (how == run_ending::stuck) {
     if (repeat_caught_steps(record.value)) return;
+    // The worker cannot know that its result is rejected, so it would return it after each resume.
+    const auto cancelled_at = journal_.cancellation().number;
+    if (has_rules_8() && cancelled_at != 0 && live_.last_resume > cancelled_at &&
+        state_.phase == run_phase::running && !stops_everything() &&
+        record.value.starts_with(invalid_records_start)) {
+      note_undoing();
+      if (undo_if_work_is_lost()) return;
+    }
     give_up(std::string(record.value), worker_version);
     if (is_unfinished()) note_named_steps(record);
     return;
@@ -634,6 +663,7 @@ void live_run::end(const run_record& record, std::uint32_t worker_version) {
     complete(record.value);
   }
   if (is_unfinished()) return review_steps();
+  if (how == run_ending::completed) report_lost_steps(record.has(record_flag::refused));
   report_undelivered();
 }
 
@@ -686,6 +716,7 @@ void live_run::begin_again(const run_record& record) {
     return remove_owner();
   }
   for (const auto number : pending) stop_step(number);
+  report_lost_steps(record.has(record_flag::refused));
   if (backend_.supports(codec::feature::unread_reports)) report_undelivered();
   const bool stays_cancelled = journal_.cancellation().number != 0 &&
                                backend_.supports(codec::feature::run_endings) &&

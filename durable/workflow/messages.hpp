@@ -50,6 +50,10 @@ inline constexpr std::string_view detach_name = "troupe_run_detach";
 /// A child's step that undoes a completed child. Its argument is the number of that child's step.
 inline constexpr std::string_view undo_child_name = "troupe_run_undo";
 
+// A version's runs get run_mark::rules_8 if their workflow has this handler, which is never called.
+inline constexpr std::string_view live_rules_8_name = "troupe_rules_8";
+inline constexpr std::string_view cpp_rules_8_name = "troupe_cancellation_strict";
+
 inline constexpr std::string_view terminated_with_parent = "its parent was terminated";
 inline constexpr std::string_view cancelled_error = "the run was cancelled";
 
@@ -96,13 +100,16 @@ inline constexpr std::string_view all = "+!~?=";
 }  // namespace start_mark
 inline constexpr std::string_view release_word = "release";
 inline constexpr std::string_view settled_word = "settled";
+// From level 8; see parent_order.
+inline constexpr std::string_view stop_word = "stop";
+inline constexpr std::string_view halt_word = "halt";
 
 /// What a parent and its child send each other.
 struct child_message {
   std::uint64_t id = 0;       ///< of the request that started the child
   std::string parent_type{};  ///< in a start, followed by any of start_mark
-  /// From level 7, in a cancellation it may be release_word. In a child's end it is settled_word,
-  /// or the marks that the child reports, in decimal.
+  /// From level 7, in a cancellation it may be the word of another order. In a child's end it is
+  /// settled_word, or the marks that the child reports, in decimal.
   std::string parent_key{};
   /// In a cancellation: the child is terminated instead. In a start: a failed child is retried,
   /// or, without an `id`, a finished run with the child's key is replaced.

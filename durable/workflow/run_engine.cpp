@@ -7,8 +7,10 @@
 #include "codec/feature.hpp"
 #include "durable/encoding/value_reader.hpp"
 #include "durable/protocol_fields.hpp"
+#include "durable/workflow/restart_time.hpp"
 #include "durable/workflow/run_progress.hpp"
 #include "durable/workflow/run_waiters.hpp"
+#include "durable/workflow/schema_lookup.hpp"
 #include "durable/workflow/signal_queue.hpp"
 #include "troupe/outcome.hpp"
 
@@ -28,16 +30,17 @@ encoded_outcome rejection(error_reason reason, std::string why) {
   return raft::unexpected(error{error_code::refused, std::move(why), {}, reason});
 }
 
-bool has_pending_step(journal& of, const auto& is_wanted) {
+/// 0 if there is none.
+step_number first_pending_step(journal& of, const auto& is_wanted) {
   constexpr std::size_t batch_steps = 256;
   const auto& pending = of.totals().pending;
   for (auto batch = pending.first(batch_steps); !batch.empty();
        batch = pending.first(batch_steps, batch.back() + 1)) {
     for (const auto number : batch) {
-      if (is_wanted(of.step(number).request)) return true;
+      if (is_wanted(of.step(number).request)) return number;
     }
   }
-  return false;
+  return 0;
 }
 
 }  // namespace
@@ -70,7 +73,7 @@ std::string child_key_in_use(std::string_view type, std::string_view key) {
 
 bool may_have_started_child(journal& recorded, step_number number) {
   const auto request = recorded.step(number).request;
-  return request.kind == step_kind::child &&
+  return request.kind == step_kind::child && !recorded.step(number).has(record_flag::not_begun) &&
          recorded.payload_of(number) != child_key_in_use(request.type, request.key);
 }
 
@@ -96,8 +99,14 @@ encoded_outcome run_engine::start(std::string_view input, std::uint64_t input_ha
   if (reuses_key && !backend_.supports(codec::feature::key_reuse)) {
     return reject(needs_level_message(codec::feature::key_reuse, "reusing a run's key"));
   }
-  const auto respond = [&](const encoded_outcome& done, bool has_begun) {
-    return done && reuses_key && parent.id == 0 ? encode_value(has_begun) : done;
+  const auto respond = [&](const encoded_outcome& done, bool has_begun) -> encoded_outcome {
+    if (!done || parent.id != 0) return done;
+    const bool has_results = backend_.supports(codec::feature::start_results);
+    // An actor's response must have the type in the schema, and a message has none.
+    const bool is_of_actor = backend_.sender() != nullptr;
+    if (has_results && is_of_actor && !has_begun) report_idle_start(input);
+    if (reuses_key || (has_results && !is_of_actor)) return encode_value(has_begun);
+    return done;
   };
   std::vector<run_record> left_signals;
   if (reuses_key && run_phase::is_final(state_.phase) && !journal_.header().is_deleted) {
@@ -115,7 +124,7 @@ encoded_outcome run_engine::start(std::string_view input, std::uint64_t input_ha
                        .started_ms = backend_.now_ms(),
                        .parent = bond == child_bond::detached ? run_parent{} : parent,
                        .marks = bond == child_bond::owned ? run_mark::strict | run_mark::owned : 0};
-  begin_journal(input, reuses_key);
+  begin_journal(input, reuses_key, backend_.now_ms());
   // A run's first signal has started it, and starts no other. So a chain of such runs ends.
   const auto first_flags = left_signals.empty() ? 0 : record_flag::reuses_keys;
   if (!left_signals.empty()) left_signals.front().flags = 0;
@@ -132,6 +141,15 @@ encoded_outcome run_engine::start(std::string_view input, std::uint64_t input_ha
 encoded_outcome run_engine::start_existing(std::string_view input, std::uint64_t input_hash,
                                            const run_parent& parent, const first_signal& first,
                                            bool reuses_key) {
+  const bool has_other_input = input_hash != journal_.header().first_input_hash;
+  const auto reject_input = [&] {
+    return rejection(error_reason::run_exists,
+                     name() + " was started with another input; use another key");
+  };
+  if (!first.name.empty() && has_other_input && is_unfinished() &&
+      backend_.supports(codec::feature::start_results)) {
+    return reject_input();
+  }
   if (!first.name.empty() && reuses_key && journal_.form() != journal_form::single_field &&
       backend_.supports(codec::feature::lossless_endings)) {
     backend_.put_row(next_run_table, next_input_key, std::string(input));
@@ -144,9 +162,17 @@ encoded_outcome run_engine::start_existing(std::string_view input, std::uint64_t
     return rejection(error_reason::run_exists,
                      name() + " is being deleted; start it again once its steps have stopped");
   }
-  if (input_hash == journal_.header().first_input_hash) return unchanged();
-  return rejection(error_reason::run_exists,
-                   name() + " was started with another input; use another key");
+  return has_other_input ? reject_input() : unchanged();
+}
+
+void run_engine::report_idle_start(std::string_view input) {
+  const auto& sender = *backend_.sender();
+  const auto why = is_unfinished() ? " is still " + state_.phase
+                                   : " has already " + state_.phase +
+                                         "; use another key, or start_again to replace it";
+  backend_.add_dead_message("start", input,
+                            "a start by " + sender.type + '/' + printable(sender.key) +
+                                " has begun no run, because " + name() + why);
 }
 
 /// Calls and children need no journal, and their responses find no step in the next one.
@@ -154,7 +180,7 @@ std::string_view run_engine::reason_to_keep_key() {
   if (has_pending(step_kind::effect) || has_earlier_effects()) {
     return "one of its effects is still pending; wait, or terminate the run";
   }
-  if (!journal_.header().has(run_mark::held)) return {};
+  if (!journal_.header().has(run_mark::held | run_mark::owes_report)) return {};
   return "its parent may still undo it; wait until that has ended";
 }
 
@@ -229,10 +255,7 @@ encoded_outcome run_engine::cancel() {
                       state_.phase == run_phase::stuck && can_undo();
   if (journal_.cancellation().number == 0) {
     journal_.append({.kind = record_kind::cancellation, .time_ms = backend_.now_ms()});
-    if (journal_.header().has(run_mark::awaits_children)) {  // the function must decide again
-      journal_.header().mark(run_mark::awaits_children, false);
-      show_error({});
-    }
+    end_restart_wait();  // the function must decide again
     review_steps();
     proceed(record_kind::cancellation, {});
   } else if (!undoes) {
@@ -293,6 +316,7 @@ encoded_outcome run_engine::wake(std::string_view message) {
     proceed(record_kind::signal, signal_name);
   }
   if (is_unfinished()) do_timed_work();
+  report_long_wait();
   return save();
 }
 
@@ -333,6 +357,7 @@ encoded_outcome run_engine::erase() {
     stop_remaining_steps();
   }
   end_hold();
+  report_if_owed();
   const bool holds_permits = journal_.totals().is_terminated && has_pending_work();
   if (journal_.header().review_from != 0 || holds_permits || count_waiters(backend_) != 0) {
     return save();
@@ -371,9 +396,10 @@ std::vector<step_number> run_engine::steps_to_repeat() {
   auto steps = steps_to_repair();
   // Cancelled children cannot continue, so only undo and cleanup steps may be repeated.
   const bool has_lost = is_retry && journal_.header().has(run_mark::lost_work);
+  const bool repeats_rejected = is_retry || is_final_step(steps);
   std::erase_if(steps, [&](auto number) {
     const auto& step = journal_.step(number);
-    return !step.is_repeatable(is_retry) || (has_lost && !step.has(record_flag::undo_step));
+    return !step.is_repeatable(repeats_rejected) || (has_lost && !step.has(record_flag::undo_step));
   });
   if (is_retry && !steps.empty() && backend_.supports(codec::feature::lossless_endings)) {
     step_set all;
@@ -419,7 +445,8 @@ encoded_outcome run_engine::retry() {
                            ? dropped_steps(SIZE_MAX)
                            : std::vector<step_number>();
   header.ended_ms = 0;
-  header.mark(run_mark::undoing | run_mark::undone | run_mark::left_work, false);
+  header.mark(run_mark::undoing | run_mark::undone | run_mark::left_work | run_mark::stopped,
+              false);
   if (!repeat_failed_steps(dropped)) {
     return refuse("no failed step has ended it, or another step has started since");
   }
@@ -458,6 +485,8 @@ void run_engine::complete(std::string_view result) {
                              ? run_result_bytes_max
                              : level_4_result_bytes_max;
   if (result.size() > bytes_max && journal_.form() != journal_form::single_field) {
+    // Otherwise a cancellation could not end the run that this has made stuck.
+    if (has_rules_8() && journal_.cancellation().number != 0) return demand_undo();
     return become_stuck("the run's result has more than " + std::to_string(bytes_max) + " bytes");
   }
   if (journal_.form() == journal_form::single_field && result.size() > short_value_bytes_max &&
@@ -484,9 +513,14 @@ void run_engine::finish() {
   header.awaited.clear();
   header.ended_ms = backend_.now_ms();
   // A held run has reported its completion, and its parent asks for anything that follows.
+  if (state_.phase == run_phase::completed) header.mark(run_mark::stopped, false);
   if (!header.has(run_mark::held)) {
     hold_for_owner();
-    if (header.parent.id != 0) report_to_parent();
+    // Its owner must not begin to undo while an attempt or a call of this run is in flight.
+    header.mark(run_mark::owes_report, has_rules_8() && header.has(run_mark::owned) &&
+                                           state_.phase == run_phase::failed &&
+                                           !journal_.totals().is_terminated && is_active());
+    if (header.parent.id != 0 && has_reported()) report_to_parent();
   }
   review_children();
   if (backend_.supports(codec::feature::unread_reports) && !header.is_deleted) {
@@ -496,17 +530,33 @@ void run_engine::finish() {
 
 void run_engine::report_to_waiters() {
   if (state_.phase == run_phase::failed) {
-    return respond_to_waiters(backend_, {}, {error_code::refused, state_.error, {}});
+    // The response has no other place for the mark, without which a waiter is stuck.
+    const bool is_rejection = (reported_marks() & run_mark::rejected) != 0;
+    return respond_to_waiters(backend_, is_rejection ? std::to_string(run_mark::rejected) : "",
+                              {error_code::refused, state_.error, {}});
   }
   respond_to_waiters(backend_, journal_.result(), {});
 }
 
-void run_engine::begin_journal(std::string_view input, bool reuses_keys) {
-  journal_.begin(new_form(), input, backend_.now_ms(), reuses_keys ? record_flag::reuses_keys : 0);
+bool run_engine::declares_rules_8() const {
+  const auto& stored = backend_.active_schema();
+  // A version is active for a few entries before its schema is stored.
+  return stored.version < backend_.version() ||
+         handler_in(stored, type_, cpp_rules_8_name) != nullptr;
+}
+
+void run_engine::begin_journal(std::string_view input, bool reuses_keys, std::int64_t time_ms) {
+  const bool is_level_8 = backend_.supports(codec::feature::workflow_rules) && declares_rules_8();
+  journal_.begin(
+      new_form(), input, time_ms,
+      (reuses_keys ? record_flag::reuses_keys : 0) | (is_level_8 ? record_flag::rules_8 : 0));
   auto& header = journal_.header();
+  if (has_rules_8()) header.mark(run_mark::lost_work, false);  // of the children that it gave up
+  header.mark(run_mark::rules_8, is_level_8);
+  if (is_level_8) header.mark(run_mark::strict);
   header.seed_high = backend_.random();
   header.seed_low = backend_.random();
-  header.restarted_ms = backend_.now_ms();
+  header.restarted_ms = time_ms;
   header.progress = header.review_from = 0;
   header.awaited.clear();
   state_.version = backend_.version();
@@ -529,7 +579,10 @@ bool run_engine::restart(std::string_view input, bool keeps_cancellation) {
   }
   keep_children();
   if (!journal_.header().has(run_mark::owned)) journal_.header().mark(run_mark::left_work, false);
-  begin_journal(journal_.keep(std::string(input)), journal_.reuses_keys());
+  const auto time_ms = backend_.supports(codec::feature::turn_times)
+                           ? time_of_restart(journal_, backend_.now_ms())
+                           : backend_.now_ms();
+  begin_journal(journal_.keep(std::string(input)), journal_.reuses_keys(), time_ms);
   for (const auto& record : kept) journal_.append(record);
   review_children();
   return true;
@@ -549,8 +602,14 @@ void run_engine::keep_children() {
 // ---- pending steps -----------------------------------------------------------------------------
 
 /// Each command of a finished run may ask this, so it lists the steps only until it finds one.
-bool run_engine::has_pending(step_kind kind) {
-  return has_pending_step(journal_, [&](const step_request& one) { return one.kind == kind; });
+step_number run_engine::first_pending(step_kind kind) const {
+  return first_pending_step(journal_, [&](const step_request& one) {
+    return one.kind == kind && !awaits_other_run(one);
+  });
+}
+
+bool run_engine::has_pending(step_kind kind) const {
+  return first_pending(kind) != 0;
 }
 
 bool run_engine::has_steps_to_stop() {
@@ -565,8 +624,9 @@ void run_engine::stop_child(step_number number, bool terminates) {
   const auto& child = journal_.step(number).request;
   if (undoes_child(child) && !terminates) return;
   if (is_strict()) journal_.header().mark(run_mark::lost_work);
+  const auto cancels = has_rules_8() ? parent_order::stop : parent_order::cancel;
   send_order({child.type, child.key, id_of_child(number)},
-             terminates ? parent_order::terminate : parent_order::cancel);
+             terminates ? parent_order::terminate : cancels);
 }
 
 /// Unless the run is strict, an effect that has started together with the failure, such as an
@@ -655,10 +715,10 @@ std::int64_t run_engine::retention_end_ms() const {
 
 bool run_engine::has_pending_work() {
   return backend_.supports(codec::feature::outstanding_steps) &&
-         has_pending_step(journal_, [](const step_request& one) {
+         first_pending_step(journal_, [](const step_request& one) {
            return one.kind == step_kind::effect ||
                   (one.kind == step_kind::call && !awaits_other_run(one));
-         });
+         }) != 0;
 }
 
 /// Reporting removes them, so it waits for as long as `retry` may need them.
@@ -689,7 +749,12 @@ std::optional<std::int64_t> run_engine::next_wake_ms() {
     return retention_end_ms();
   }
   if (has_signals_to_admit(journal_, backend_)) return 0;
-  return next_work_ms();
+  const auto work_ms = next_work_ms();
+  if (!header.has(run_mark::awaits_children) ||
+      !backend_.supports(codec::feature::workflow_rules)) {
+    return work_ms;
+  }
+  return std::min(work_ms.value_or(header.ended_ms), header.ended_ms);  // see report_long_wait()
 }
 
 encoded_outcome run_engine::save_if_marked() {
@@ -698,6 +763,8 @@ encoded_outcome run_engine::save_if_marked() {
 
 encoded_outcome run_engine::save() {
   restart_if_idle();
+  review_stopping();
+  report_if_owed();
   settle_if_idle();
   before_saving();
   const auto wake_ms = next_wake_ms();

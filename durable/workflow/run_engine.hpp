@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "durable/app_definition.hpp"
@@ -26,7 +27,23 @@ inline constexpr std::string_view strict_options = R"({"cancellation":"strict"})
 /// How a run stands to the one that starts it.
 enum class child_bond : std::uint8_t { ordinary, owned, detached };
 /// What a parent sends to a child.
-enum class parent_order : std::uint8_t { cancel, terminate, release };
+enum class parent_order : std::uint8_t {
+  cancel,
+  terminate,
+  release,
+  // A parent with rules 8 sends these instead of `cancel`. The values are on the wire.
+  stop = 3,  ///< cancels an unfinished child, which then waits for its turn to undo itself
+  halt = 4,  ///< also a completed one in which something runs
+};
+/// For child_message::parent_key. Empty for `cancel` and `terminate`.
+std::string_view word_of(parent_order order);
+parent_order order_in(std::string_view word, parent_order otherwise);
+
+/// How a step has ended.
+struct step_outcome {
+  step_state how = step_state::completed;
+  std::uint32_t flags = 0;
+};
 
 /// A parent's tag or type, with what follows it; see start_mark.
 struct marked_name {
@@ -74,7 +91,8 @@ class run_engine {
   virtual ~run_engine() = default;
 
   /// Equal inputs have equal hashes. With a signal, a run that exists only gets the signal. With
-  /// `reuses_key`, a run that has ended is replaced, and a client learns whether a run has begun.
+  /// `reuses_key`, a run that has ended is replaced. A client learns whether a run has begun, below
+  /// level 8 only with `reuses_key`.
   encoded_outcome start(std::string_view input, std::uint64_t input_hash, const run_parent& parent,
                         const first_signal& first = {}, bool reuses_key = false,
                         child_bond bond = child_bond::ordinary);
@@ -104,6 +122,10 @@ class run_engine {
 
   /// Of a journal that begins now.
   [[nodiscard]] virtual journal_form new_form() const = 0;
+  /// Whether the version of a journal that begins now has the marker of run_mark::rules_8.
+  [[nodiscard]] virtual bool declares_rules_8() const;
+  /// Makes the run stuck although its function is only waiting.
+  virtual void stick(std::string why) { become_stuck(std::move(why)); }
   /// The record is in the journal, and the function may be waiting for it.
   virtual void proceed(record_kind arrived, std::string_view signal_name) = 0;
   /// Repairs what an operator may have removed, and continues the run if it is stuck.
@@ -208,7 +230,8 @@ class run_engine {
   [[nodiscard]] bool may_run_function() const {
     return state_.phase == run_phase::running && !journal_.header().has(run_mark::awaits_children);
   }
-  /// Whether this pending step is the sleep children_wait_name, and cannot end yet.
+  /// Whether this pending step is the sleep children_wait_name or stopping_name, and cannot end
+  /// yet.
   [[nodiscard]] bool waits_for_children(const journal_step& step) const;
   /// Like end_earlier_child(), but that sleep then learns of it.
   bool note_earlier_child_end(std::string_view id);
@@ -226,6 +249,23 @@ class run_engine {
   /// For the request of undo_child_name, which takes the place of the one that started this run.
   encoded_outcome undo_for(std::uint64_t request_id, std::string_view tag);
 
+  // In run_stopping.cpp.
+  [[nodiscard]] bool has_rules_8() const { return journal_.header().has(run_mark::rules_8); }
+  /// With rules 8, for the response to a call or child. `marks` are those that the response
+  /// reports.
+  [[nodiscard]] step_outcome outcome_of(step_number number, const error& failure,
+                                        std::uint32_t marks) const;
+  /// Stops a child whose result the function has ended without. The step must already have
+  /// `is_cancelled` or record_flag::given_up. It is safe to repeat.
+  void give_up_child(step_number number);
+  /// For a function that has returned or restarted: reports what a cancellation has cut short.
+  void report_lost_steps(bool has_refused);
+  /// Whether the steps that have made the run stuck are one undo or cleanup step, which `resume`
+  /// repeats even if it was rejected.
+  [[nodiscard]] bool is_final_step(const std::vector<step_number>& steps) const;
+  /// Whether the parent has been sent the run's outcome.
+  [[nodiscard]] bool has_reported() const;
+
   run_state& state_;
   context_backend& backend_;
   journal& journal_;
@@ -241,10 +281,14 @@ class run_engine {
   encoded_outcome start_next_run();
   /// Of a finished run. Its journal goes with begin_journal().
   encoded_outcome give_up_key();
-  void begin_journal(std::string_view input, bool reuses_keys);
+  /// For a start that an actor has sent, and that has begun no run.
+  void report_idle_start(std::string_view input);
+  void begin_journal(std::string_view input, bool reuses_keys, std::int64_t time_ms);
   void keep_children();
   encoded_outcome cancel_finished();
-  [[nodiscard]] bool has_pending(step_kind kind);
+  [[nodiscard]] bool has_pending(step_kind kind) const;
+  /// 0 if there is none. Awaiting another run does not count as a call.
+  [[nodiscard]] step_number first_pending(step_kind kind) const;
   /// Whether a finished run has left an effect or child that a command can stop.
   [[nodiscard]] bool has_steps_to_stop();
   void finish();
@@ -260,9 +304,15 @@ class run_engine {
   [[nodiscard]] std::optional<std::int64_t> next_wake_ms();
 
   // In run_ownership.cpp.
-  [[nodiscard]] bool has_running_children();
+  [[nodiscard]] bool has_running_children() const;
+  /// Names a child for which the restart waits.
+  void show_restart_wait();
+  void report_long_wait();
+  void end_restart_wait();
   void restart_if_idle();
-  [[nodiscard]] bool has_running_work();
+  [[nodiscard]] bool has_running_work() const;
+  /// With rules 8, pending calls count too.
+  [[nodiscard]] bool is_active() const;
   [[nodiscard]] bool has_lost_work();
   [[nodiscard]] bool may_undo_children() const;
   [[nodiscard]] bool has_work_to_undo();
@@ -274,6 +324,20 @@ class run_engine {
   /// Visits a batch of the children that have no pending step. Returns whether more may remain.
   bool review_other_children();
   void review_children();
+
+  // In run_stopping.cpp.
+  [[nodiscard]] bool is_stopping_step(const journal_step& step) const;
+  /// Whether nothing runs any more in the work that is about to be undone.
+  [[nodiscard]] bool has_stopped() const;
+  [[nodiscard]] bool awaits_turn() const;
+  /// 0 if no child has left work.
+  [[nodiscard]] step_number child_with_left_work() const;
+  void review_stopping();
+  void halt_child(const child_link& child);
+  encoded_outcome stop_for_owner(bool reopens);
+  /// Its owner will not ask it to undo itself, so it does that now.
+  void release_stopped();
+  void report_if_owed();
 
   std::string_view type_;
   std::optional<std::int64_t> timer_ms_;  ///< when the stored timer is due

@@ -3,11 +3,20 @@
 #include <charconv>
 #include <memory>
 
+#include "codec/feature.hpp"
 #include "durable/encoding/value_codec.hpp"
+#include "durable/encoding/value_reader.hpp"
 #include "durable/workflow/held_children.hpp"
 #include "durable/workflow/run_engine.hpp"
 
 namespace troupe::durable {
+
+namespace {
+
+/// A shorter wait for children is part of an ordinary restart.
+constexpr std::int64_t restart_wait_report_ms = 3'600'000;
+
+}  // namespace
 
 marked_name::marked_name(std::string_view text)
     : name(text.substr(0, text.find_first_of(start_mark::all))), marks(text.substr(name.size())) {}
@@ -43,6 +52,7 @@ void run_engine::note_undoing() {
 }
 
 bool run_engine::has_lost_work() {
+  if (has_rules_8()) return journal_.header().has(run_mark::undoing);
   if (journal_.header().has(run_mark::lost_work | run_mark::undoing)) return true;
   const auto cancelled_at = journal_.cancellation().number;
   for (step_number number = 1; cancelled_at != 0 && number <= journal_.totals().steps; ++number) {
@@ -105,6 +115,10 @@ std::uint32_t run_engine::note_child_end(const child_link& child, std::uint32_t 
   if ((marks & run_mark::busy) != 0) {
     if (number != 0) {
       keep_earlier_child(backend_, child, !journal_.step(number).has(record_flag::shielded));
+      const auto& step = journal_.step(number);
+      if (has_rules_8() && (step.is_cancelled || step.has(record_flag::given_up))) {
+        halt_child(child);
+      }
       review_children();  // a cancellation has come too late for it, but not for what it has left
     }
   } else if (is_held && number != 0 && may_undo_children()) {
@@ -137,51 +151,90 @@ bool run_engine::note_earlier_child_end(std::string_view id) {
 }
 
 bool run_engine::waits_for_children(const journal_step& step) const {
+  if (is_stopping_step(step)) return !has_stopped() || awaits_turn() || child_with_left_work() != 0;
   return step.request.kind == step_kind::sleep && step.request.name == children_wait_name &&
          stops_everything() && has_earlier_children(backend_);
 }
 
-bool run_engine::has_running_children() {
+bool run_engine::has_running_children() const {
   return has_pending(step_kind::child) || has_earlier_children(backend_);
 }
 
 bool run_engine::postpones_restart() {
   if (!is_strict() || !has_running_children()) return false;
   journal_.header().mark(run_mark::awaits_children);
-  show_error(
-      "the run restarts once its children, and theirs, have ended; detach a child that must "
-      "outlive a restart");
+  if (backend_.supports(codec::feature::workflow_rules)) {
+    journal_.header().ended_ms = backend_.now_ms() + restart_wait_report_ms;
+    show_restart_wait();
+  } else {
+    show_error(
+        "the run restarts once its children, and theirs, have ended; detach a child that must "
+        "outlive a restart");
+  }
   return true;
 }
 
-void run_engine::restart_if_idle() {
+void run_engine::show_restart_wait() {
+  auto child = any_earlier_child(backend_);
+  if (const auto number = first_pending(step_kind::child); number != 0) {
+    const auto& request = journal_.step(number).request;
+    child = std::string(request.type).append("/").append(request.key);
+  }
+  show_error("the run restarts once its children, and theirs, have ended, and waits for " +
+             printable(child) + "; detach a child that must outlive a restart");
+}
+
+/// It is repeated, because the shard's status names only the run that was written last.
+void run_engine::report_long_wait() {
   auto& header = journal_.header();
+  if (!header.has(run_mark::awaits_children) || header.ended_ms > backend_.now_ms() ||
+      !backend_.supports(codec::feature::workflow_rules) || state_.phase != run_phase::running) {
+    return;
+  }
+  header.mark(run_mark::waits_long);
+  header.ended_ms = backend_.now_ms() + restart_wait_report_ms;
+  show_restart_wait();
+}
+
+void run_engine::end_restart_wait() {
+  auto& header = journal_.header();
+  if (!header.has(run_mark::awaits_children)) return;
+  header.mark(run_mark::awaits_children | run_mark::waits_long, false);
+  if (is_unfinished()) header.ended_ms = 0;
+  if (state_.phase == run_phase::running) show_error({});
+}
+
+void run_engine::restart_if_idle() {
   const bool is_running = state_.phase == run_phase::running;
-  if (!header.has(run_mark::awaits_children) || (is_running && has_running_children())) return;
-  header.mark(run_mark::awaits_children, false);
-  if (!is_running) return;
-  show_error({});
-  proceed(record_kind::result, {});
+  if (!journal_.header().has(run_mark::awaits_children) || (is_running && has_running_children())) {
+    return;
+  }
+  end_restart_wait();
+  if (is_running) proceed(record_kind::result, {});
 }
 
 bool run_engine::review_other_children() {
   const auto& totals = journal_.totals();
   auto& header = journal_.header();
-  const auto order = totals.is_terminated ? parent_order::terminate : parent_order::cancel;
+  const auto cancels = has_rules_8() ? parent_order::halt : parent_order::cancel;
+  const auto order = totals.is_terminated ? parent_order::terminate : cancels;
   const auto stop = [&](const child_link& child) {
     if (is_strict()) header.mark(run_mark::lost_work);
     send_order(child, order);
   };
   const auto cancelled = stops_everything() ? child_reach::uncancelled : child_reach::unshielded;
-  const bool stops = totals.is_terminated || totals.cancellation.number != 0 || stops_everything();
+  // With rules 8, a cancelled run may still complete, and then needs its completed children.
+  const bool stops = totals.is_terminated || stops_everything() ||
+                     (totals.cancellation.number != 0 && !has_rules_8());
   if (stops &&
       stop_earlier_children(backend_, totals.is_terminated ? child_reach::all : cancelled, stop)) {
     return true;
   }
-  return is_strict() && release_children(backend_, may_undo_children() ? &header : nullptr,
-                                         [&](const child_link& child) {
-                                           send_order(child, parent_order::release);
-                                         });
+  // A stopped child would undo itself after a release.
+  const auto frees = has_rules_8() && totals.is_terminated ? order : parent_order::release;
+  return is_strict() &&
+         release_children(backend_, may_undo_children() ? &header : nullptr,
+                          [&](const child_link& child) { send_order(child, frees); });
 }
 
 /// A review that is in progress ends with them anyway.
@@ -193,14 +246,17 @@ void run_engine::review_children() {
 
 // ---- as an owned child -------------------------------------------------------------------------
 
-bool run_engine::has_running_work() {
+bool run_engine::has_running_work() const {
   return has_pending(step_kind::effect) || has_earlier_effects() || has_running_children();
+}
+
+bool run_engine::is_active() const {
+  return has_running_work() || (has_rules_8() && has_pending(step_kind::call));
 }
 
 bool run_engine::has_work_to_undo() {
   return state_.phase == run_phase::completed && !journal_.totals().is_terminated &&
-         (journal_.header().has(run_mark::has_undo) || has_held_children(backend_) ||
-          has_running_work());
+         (journal_.header().has(run_mark::has_undo) || has_held_children(backend_) || is_active());
 }
 
 /// A child with nothing to undo is not held, and costs its owner no row and no further message.
@@ -208,7 +264,7 @@ void run_engine::hold_for_owner() {
   auto& header = journal_.header();
   if (!header.has(run_mark::owned) || !has_work_to_undo()) return;
   header.mark(run_mark::held);
-  header.mark(run_mark::busy, has_running_work());
+  header.mark(run_mark::busy, is_active());
 }
 
 bool run_engine::refuses_restart(bool has_undo_steps) {
@@ -228,6 +284,7 @@ bool run_engine::refuses_restart(bool has_undo_steps) {
 
 std::optional<std::string> run_engine::reported_error() const {
   if (state_.phase == run_phase::failed) return state_.error;
+  if (is_unfinished()) return std::string(cancelled_error);  // see run_mark::stopped
   if (journal_.totals().is_terminated && journal_.header().has(run_mark::must_undo)) {
     return name() + " was terminated before it could be undone";
   }
@@ -235,13 +292,18 @@ std::optional<std::string> run_engine::reported_error() const {
 }
 
 std::uint32_t run_engine::reported_marks() const {
-  return journal_.header().marks &
-         (run_mark::held | run_mark::busy | run_mark::undone | run_mark::left_work);
+  const auto& header = journal_.header();
+  const bool is_rejected = backend_.supports(codec::feature::workflow_rules) &&
+                           state_.phase == run_phase::failed && !journal_.totals().is_terminated &&
+                           !header.has(run_mark::left_work);
+  return (is_rejected ? run_mark::rejected : 0) |
+         (header.marks & (run_mark::held | run_mark::busy | run_mark::undone | run_mark::left_work |
+                          run_mark::stopped));
 }
 
 void run_engine::settle_if_idle() {
   auto& header = journal_.header();
-  if (!header.has(run_mark::busy) || is_unfinished() || has_running_work()) return;
+  if (!header.has(run_mark::busy) || is_unfinished() || is_active()) return;
   header.mark(run_mark::busy, false);
   report_settled();
 }
@@ -257,8 +319,11 @@ void run_engine::end_hold() {
 encoded_outcome run_engine::obey(parent_order order) {
   if (order == parent_order::release) {
     // An earlier cancellation may still be undoing it. Its end then needs no report.
-    if (!is_unfinished()) end_hold();
+    is_unfinished() ? release_stopped() : end_hold();
     return save_if_marked();
+  }
+  if (order == parent_order::stop || order == parent_order::halt) {
+    return stop_for_owner(order == parent_order::halt);
   }
   const bool is_held = journal_.header().has(run_mark::held);
   if (order == parent_order::terminate) {
@@ -279,7 +344,7 @@ encoded_outcome run_engine::undo_for(std::uint64_t request_id, std::string_view 
   auto& header = journal_.header();
   header.parent.id = request_id;
   header.parent.tag = tag;
-  header.mark(run_mark::owned | run_mark::held | run_mark::busy, false);
+  header.mark(run_mark::owned | run_mark::held | run_mark::busy | run_mark::stopped, false);
   if (has_work_to_undo()) {
     demand_undo();
   } else if (!is_unfinished()) {

@@ -49,7 +49,8 @@ namespace record_flag {
 inline constexpr std::uint32_t by_worker = 1;
 inline constexpr std::uint32_t shielded = 2;
 inline constexpr std::uint32_t truncated = 4;  ///< a step's record does not have its arguments
-inline constexpr std::uint32_t threw = 8;      ///< the called handler had a bug
+/// The called handler had a bug. With rules 8, any failure of a step that is no rejection.
+inline constexpr std::uint32_t threw = 8;
 inline constexpr std::uint32_t keeps_place = 16;
 inline constexpr std::uint32_t new_key = 32;
 inline constexpr std::uint32_t relative = 64;   ///< a sleep's `ms` counts from the commit
@@ -77,7 +78,7 @@ inline constexpr std::uint32_t has_ended = 1U << 16U;
 inline constexpr std::uint32_t reuses_keys = 1U << 17U;
 /// Of a C++ effect's result: it could not be stored.
 inline constexpr std::uint32_t unstorable = 1U << 18U;
-/// Of a C++ effect's result: it has had no attempt.
+/// Of a C++ effect's result: it has had no attempt. With rules 8, also of a step that was not sent.
 inline constexpr std::uint32_t not_begun = 1U << 19U;
 // From level 7.
 /// Of a child's result or a worker's `end`: that run has undone its steps.
@@ -96,6 +97,15 @@ inline constexpr std::uint32_t at_retry_limit = 1U << 25U;
 inline constexpr std::uint32_t left_work = 1U << 26U;
 /// Of a strict run's step: it is an undo or cleanup step, which `shielded` alone does not show.
 inline constexpr std::uint32_t undo_step = 1U << 27U;
+// From level 8.
+/// Of `start`: see run_mark::rules_8.
+inline constexpr std::uint32_t rules_8 = 1U << 28U;
+/// Of a worker's step: the function has ended without this child's result, which it had awaited.
+inline constexpr std::uint32_t given_up = 1U << 29U;
+/// Of a worker's `end` or `restart`: the cancellation has kept a step from starting.
+inline constexpr std::uint32_t refused = 1U << 30U;
+/// Of a worker's `resume` with `undoes`: the run is undone even if its function has returned.
+inline constexpr std::uint32_t demanded = 1U << 30U;
 }  // namespace record_flag
 
 std::string_view name_of(step_kind kind);

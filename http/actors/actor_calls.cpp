@@ -33,7 +33,7 @@ struct called_handler {
   std::optional<durable::shard_place> lane_shard{};  ///< of a call with a lane
   bool has_position = false;                         ///< likewise
   bool is_forwarded = false;                         ///< see forwarded_header
-  bool is_start_again = false;                       ///< it returns a bool, unlike `described`
+  bool is_start = false;                             ///< it may return a bool, unlike `described`
 
   [[nodiscard]] durable::call_reply reply_for(const exchange& call,
                                               const troupe::response& r) const {
@@ -54,7 +54,7 @@ struct called_handler {
       out = response{202, {}, {}, {{"Preference-Applied", "respond-async"}}};
     } else if (reply.failure.code != error_code::ok) {
       out = answer_of(reply.failure);
-    } else if (is_start_again) {
+    } else if (is_start && reply.value != durable::encoded_nothing) {
       const bool has_begun = reply.value == durable::encode_value(true);
       out = json_text_response(has_begun ? R"({"started":true})" : R"({"started":false})");
     } else if (auto text =
@@ -198,7 +198,8 @@ void send_actor_command(const exchange_ptr& call, const app_ptr& app, const acto
   }
   // An end user may not ask the other nodes whether they lead.
   called.is_forwarded = !app->leads_a_shard() && !call->end_user();
-  called.is_start_again = durable::is_start_again(path.name);
+  called.is_start = !called.run_handler.empty() &&
+                    (path.name == "start" || durable::is_extended_start(path.name));
   const bool has_workers = app->definition().has_workers;
   command.is_async = has_workers && prefers(call->request(), "respond-async");
   propose_options options;

@@ -51,12 +51,16 @@ void list_runs(const exchange_ptr& call, const app_ptr& app, const std::string& 
     return call->respond(invalid_argument("runs: is neither list nor count"));
   }
   auto known = run_filter_parameters();
-  known.insert(known.end(), {"runs", "from", "consistency", "int64"});
+  known.insert(known.end(), {"runs", "from", "consistency", "int64", "held"});
   if (is_list) known.emplace_back("limit");
   const auto query = read_only_these(call->request(), known);
   if (!query) return call->respond(query.error());
   auto filter = read_run_filter(type, *query);
   if (!filter) return call->respond(filter.error());
+  if (const auto held = query->values.find("held")) {
+    if (*held != "true") return call->respond(invalid_argument("held: is not true"));
+    filter->is_held = true;
+  }
   const auto limit = read_page_limit(*query);
   if (!limit) return call->respond(limit.error());
   search_runs(call, app,

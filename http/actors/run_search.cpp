@@ -84,6 +84,7 @@ class run_searcher : public std::enable_shared_from_this<run_searcher> {
 
 bool run_filter::matches(const durable::stored_run& run) const {
   if (run.phase.empty() || (!phase.empty() && run.phase != phase)) return false;
+  if (is_held && !run.is_held) return false;
   if (version && run.version != *version) return false;
   if (!run.started_ms) return !started_after_ms && !started_before_ms;
   return *run.started_ms >= started_after_ms.value_or(0) &&

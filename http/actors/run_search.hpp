@@ -22,6 +22,7 @@ struct run_filter {
   std::optional<std::uint64_t> version{};
   std::optional<std::uint64_t> started_after_ms{};   ///< inclusive
   std::optional<std::uint64_t> started_before_ms{};  ///< exclusive
+  bool is_held = false;                              ///< only held children
 
   [[nodiscard]] bool matches(const durable::stored_run& run) const;
 };

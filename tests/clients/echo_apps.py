@@ -56,7 +56,7 @@ CALLS = {
              {"tint": None, "spare": None, "either": {"part": PART}, "low": "0"}),
         Call("box_find", {"name": "a"}, {"name": "a"}),
         Call("box_find", {}, None),
-        Call("job_start", ISSUED),
+        Call("job_start", ISSUED, {"started": True}),
         Call("job_resume", {}),
         Call("job_list_actors", None, {"keys": [KEY]}, {"phase": "running"}),
         Call("job_approve", {}),

@@ -101,6 +101,39 @@ class RunRequestsTest(unittest.TestCase):
             self.assertEqual(self.checked_status("a/" + path, body), status, (path, body))
         self.assertEqual(self.call("a/status").json()["queued_signals"], 1)
 
+    def test_a_start_says_whether_it_has_begun_a_run(self) -> None:
+        order = {"count": 1}
+        self.assertEqual(self.call("a/start", order, "first").json(), {"started": True})
+        self.assertEqual(self.call("a/start", order, "first").json(), {"started": True})
+        self.assertEqual(self.call("a/start", order).json(), {"started": False})
+        self.assertEqual(self.call("a/start.pay", {"input": order}).json(), {"started": False})
+        other = self.call("a/start.pay", {"input": {"count": 2}})
+        self.assertEqual((other.status, other.json()["reason"]), (422, "run_exists"))
+        start = ("workflow", "start", self.app, "order", "b")
+        self.assertIn(b"began a new run; ", ctl(self.cluster.endpoints(), *start).stdout)
+        self.assertIn(b"began no new run; ", ctl(self.cluster.endpoints(), *start).stdout)
+
+    def test_the_export_has_a_child_that_its_parent_may_still_undo(self) -> None:
+        self.call("parent/start")
+        children = [{"kind": "step", "step": number, "do": "child", "name": "order",
+                     "type": "order", "key": key} for number, key in enumerate(("held", "done"), 1)]
+        end = {"kind": "end", "phase": "completed", "value": "x"}
+        records = {"parent": [{"kind": "options", "text": '{"cancellation":"strict"}'}, *children],
+                   "held": [end | {"has_undo": True}], "done": [end]}
+
+        def have_children_completed() -> bool:
+            for turn in self.worker.exchange(capacity=3, wait_ms=200)["turns"]:
+                append = {"position": turn["run"]["position"],
+                          "records": records.pop(turn["key"], [])}
+                self.worker.exchange(finished=[{"id": turn["id"], "append": append}])
+            return all(self.call(f"{key}/status").json()["phase"] == "completed"
+                       for key in ("held", "done"))
+
+        wait_until(have_children_completed, "the children")
+        lines = ctl(self.cluster.endpoints(), "workflow", "export", self.app).stdout.splitlines()
+        self.assertEqual({run["key"]: run.get("held") for run in map(json.loads, lines)},
+                         {"parent": None, "held": True})
+
     def test_a_start_that_reuses_a_key_begins_one_run(self) -> None:
         def begins(path: str, body: object, key: str) -> Any:
             return self.call("a/" + path, body, key).json()["started"]

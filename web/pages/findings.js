@@ -60,7 +60,7 @@ function placesInApp({ kind, actor }, app) {
   if (knownKinds.has(app)) return [[linkTo("kind", [app]), t("finding.kind", { kind: app })]];
   /** @type {[string, string][]} */
   const places = [[linkTo("app", [app]), t("finding.app", { app })]];
-  const isRun = kind === "effect_failing" && actor;
+  const isRun = (kind === "effect_failing" || kind === "workflow_waiting") && actor;
   const at = APP_SECTIONS.get(kind);
   if (at && !isRun) places.push([linkTo("app", [app], { at }), t(at)]);
   if (kind === "workflow_stuck") {

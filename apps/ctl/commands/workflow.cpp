@@ -312,8 +312,11 @@ outcome command_run(session& s, const run_arguments& given) {
   if (auto found = require_workflow(s, given); !found) return found;
   const auto sent = send_to_actor(s, given);
   if (!sent) return raft::unexpected<failure>(sent.error());
-  if (given.name != "start-again") return report_phase(s, given, confirmation_of(given.name));
-  const bool has_begun = sent->is_object() && sent->value("started", false);
+  // Below feature level 8, only a start with --reuse-key says so.
+  if (!sent->is_object() || !sent->contains("started")) {
+    return report_phase(s, given, confirmation_of(given.name));
+  }
+  const bool has_begun = sent->at("started") == true;
   return report_phase(s, given, has_begun ? "began a new run; " : "began no new run; ", *sent);
 }
 

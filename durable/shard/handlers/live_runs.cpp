@@ -37,10 +37,11 @@ std::string queued_run_key(run_queue queue, const actor_address& run) {
 
 /// One live run, for one command or query.
 struct loaded_run {
-  loaded_run(const actor_address& actor, std::string_view stored, live_backend& backend)
+  loaded_run(const actor_address& actor, std::string_view stored, live_backend& backend,
+             const schema* earlier = nullptr)
       : state(stored.empty() ? live_state() : decode_or_fail<live_state>("the run", stored)),
         recorded(state.journal.view(), &backend),
-        engine(actor, state, backend, recorded) {}
+        engine(actor, state, backend, recorded, earlier) {}
 
   /// The engine of an SDK has started it.
   [[nodiscard]] bool is_foreign() const {
@@ -123,7 +124,7 @@ run_result handler_run::run_engine(const Command& command) {
   bytes_max_ = scope_.limits.entry_written_bytes_max;  // an append is stored and sent
   try {
     if (actor_.type == limit_type) return {.response = command(nullptr).value()};
-    loaded_run run(actor_, record_.state, *this);
+    loaded_run run(actor_, record_.state, *this, scope_.earlier);
     // After going back, neither a resume nor a restart moves a run to an older version.
     if (supports(codec::feature::lossless_going_back)) {
       version_ = std::max(version_, run.state.version);

@@ -51,12 +51,14 @@ void read_sdk_times(std::string_view json, stored_run& out) {
   }
 }
 
-void read_header_times(std::string_view stored, stored_run& out) {
+void read_header(std::string_view stored, stored_run& out) {
   if (stored.empty()) return;
   try {
     const journal recorded(stored);
     out.started_ms = static_cast<std::uint64_t>(recorded.header().started_ms);
     out.ended_ms = static_cast<std::uint64_t>(recorded.header().ended_ms);
+    out.is_held = out.phase == run_phase::completed && recorded.header().has(run_mark::held);
+    out.waits_long = recorded.header().has(run_mark::waits_long);
   } catch (const handler_failure&) {
     return;  // the run's status reports it
   }
@@ -70,9 +72,9 @@ stored_run read_stored_run(std::string_view state) {
   stored_run out{std::move(run->phase), run->version, std::move(run->error),
                  run->journal.size() != 0};
   if (out.is_live) {
-    read_header_times(run->journal.view(), out);
+    read_header(run->journal.view(), out);
   } else if (const auto compiled = decode_value<run_state>(state)) {
-    read_header_times(compiled->journal.view(), out);
+    read_header(compiled->journal.view(), out);
   } else if (const auto sdk = decode_value<sdk_run_state>(state)) {
     read_sdk_times(sdk->journal, out);
   }

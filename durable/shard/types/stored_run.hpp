@@ -17,6 +17,8 @@ struct stored_run {
   // Nullopt if the journal is corrupt.
   std::optional<std::uint64_t> started_ms{};
   std::optional<std::uint64_t> ended_ms{};  ///< only once it has completed or failed
+  bool is_held = false;                     ///< it has completed, and its parent may still undo it
+  bool waits_long = false;                  ///< see run_mark::waits_long
 };
 
 /// Accepts any bytes.

@@ -105,7 +105,7 @@ TEST_CASE("a start with a signal does both or neither, and only signals a run th
         error_code::too_large);
   CHECK(s.status_of("a").at("phase") == "");
   s.call(start_with_go(s, "p", "1"));
-  s.call(start_with_go(s, "another", "2"));
+  s.call(start_with_go(s, "p", "2"));
   CHECK(s.news("a") == "start signal signal");
   CHECK(s.send("a", "start", {{"plan", "p"}}).failure.code == error_code::ok);
   s.append("a", end_record("completed"));
@@ -113,6 +113,21 @@ TEST_CASE("a start with a signal does both or neither, and only signals a run th
   for (const auto* const name : {"start.go", "start.cancel", "start.status", "start."}) {
     CHECK(s.apply(call_command{{"Flow", "b"}, name, "junk"}).code == error_code::invalid_argument);
   }
+}
+
+TEST_CASE("from level 8, a start says whether it has begun a run, and rejects another input") {
+  const bool is_new = GENERATE(true, false);
+  live_shard s(is_new ? codec::group_level::level_8 : codec::group_level::level_7);
+  const auto response = [&](bool has_begun) {
+    return is_new ? encode_value(has_begun) : std::string(encoded_nothing);
+  };
+  CHECK(s.call(start_with_go(s, "p", "1")).value == response(true));
+  CHECK(s.call(start_with_go(s, "p", "2")).value == response(false));
+  CHECK(s.send("a", "start", {{"plan", "p"}}).value == response(false));
+  CHECK(s.send("b", "start").value == response(true));
+  const auto other = s.call(start_with_go(s, "another", "3"));
+  CHECK((other.failure.reason == error_reason::run_exists) == is_new);
+  CHECK(s.status_of("a").at("queued_signals") == (is_new ? 2 : 3));
 }
 
 TEST_CASE("a step that awaits another run ends as that run does") {
