@@ -229,7 +229,8 @@ TEST_CASE("giving up a child stops no other, also if it completes with a step in
   s.begin("a", {child_step(1, "b"), child_step(2, "c"), R"({"kind":"give_up","steps":[1]})"});
   CHECK(s.status_of("b").at("cancel_requested") == true);
   CHECK(s.status_of("c").at("cancel_requested") == false);
-  s.play("b", {running_effect(1), returns_with_undo});
+  s.play("b",
+         {step_record(1, "effect", R"(,"shielded":true)"), attempt_record(1), returns_with_undo});
   CHECK(s.state_of("a", 1) == "completed");
   CHECK(s.phase("b") == "running");
   s.play("a", {stopping_step(3)});
