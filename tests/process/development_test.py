@@ -3,6 +3,7 @@
 import unittest
 
 from cluster import Cluster
+from ctl import ctl
 from waiting import wait_until
 from worker_operations_test import call, final, send
 
@@ -54,7 +55,7 @@ class DevelopmentTest(unittest.TestCase):
                          r"Counter.count is int64.*: troupectl app remove shop$")
         self.assertEqual(handle_call(two, wider["registration"], "a", {})["count"], 2)
 
-        cluster.ctl("app", "remove", "shop", "--yes")
+        self.assertEqual(ctl(cluster.endpoints(), "app", "remove", "shop", "--yes").returncode, 0)
         other = register(three, count="string").json()
         self.assertEqual(handle_call(one, other["registration"], "a", {}), {"count": ""})
 
