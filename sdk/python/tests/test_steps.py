@@ -124,10 +124,11 @@ def test_a_listed_error_is_raised_again_and_fails_the_run(site: Site) -> None:
     assert site.notes == ["fail", "fetch failed", "undo"]
 
 
-def test_an_uncertain_step_with_an_undo_step_fails_the_run(site: Site) -> None:
+def test_an_uncertain_step_is_undone_only_once_its_run_is_cancelled(site: Site) -> None:
     status = site.start(lambda w: w.options(retries=1, timeout=SECOND).step(
         "a", site.do, "slow", 5).undo(site.do, what="undo"))
-    assert (status.phase, site.notes) == ("failed", ["slow", "slow", "undo"])
+    assert (status.phase, site.notes) == ("stuck", ["slow", "slow"])
+    assert (site.after(site.run.cancel).phase, site.notes[2:]) == ("failed", ["undo"])
 
 
 def test_a_stuck_run_shows_its_causes_and_a_cancellation_cleans_it_up(site: Site) -> None:

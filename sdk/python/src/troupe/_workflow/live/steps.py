@@ -117,7 +117,8 @@ class LiveStep(FunctionStep[T]):
 
     @property
     def _is_unwanted(self) -> bool:
-        return self._is_given_up and not (self._was_read or self._is_received)
+        is_read = self._is_received if self._function.has_rules_8 else self._was_read
+        return self._is_given_up and not is_read
 
     @property
     def _is_certain(self) -> bool:
