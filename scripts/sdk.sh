@@ -185,20 +185,21 @@ run_generated() {
   "$SDK_BIN/python" tests/generated/run.py "$@" || { note_rerun generated "$@" && return 1; }
 }
 
-# test_generated [ARGUMENT…]: those of tests/generated/run.py. By default, a few seeds of each.
+# test_generated [ARGUMENT…]: those of tests/generated/run.py. By default, a little of each.
 test_generated() {
   install_sdk_packages
   build_for_sdks && try_build release troupe_cpp_stage || return
   { install_sdk python; install_sdk typescript; } | count_lines
   [ $# -eq 0 ] || { count_command run_generated "$@"; return; }
+  count_command run_generated --language python typescript cpp --parts 1..2 --troubles 2 \
+    --without step call
+  count_command run_generated --language python typescript cpp --parts 3 --troubles 1 \
+    --without step call call_undo --program 'parallel(child(step_undo), step)'
   count_command run_generated --language python --seeds 1..10
   count_command run_generated --language typescript --seeds 1..10
   count_command run_generated --language cpp --seeds 1..50
-  count_command run_generated --orders strict --language python --seeds 1..5
-  count_command run_generated --orders strict --language typescript --seeds 1..5
-  count_command run_generated --orders strict --language cpp --seeds 1..30
   count_command run_generated --language python typescript cpp --seeds 1..5
-  count_command run_generated --language plain-python plain-javascript pyc minified --seeds 1..5
+  count_command run_generated --language pyc minified --seeds 1..5
   count_command run_generated --language agent-python --seeds 1..20
 }
 

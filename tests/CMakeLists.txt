@@ -294,6 +294,8 @@ if(Python3_FOUND)
                      install/package_names_test.py)
   troupe_static_test("tidy: the checker of generated programs rejects wrong histories"
                      generated/rules_test.py)
+  troupe_static_test("tidy: the checker of enumerated programs finds planted faults"
+                     generated/ledger_rules_test.py)
 
   troupe_suite(docs)
   troupe_static_test("docs: what comments cite is there" nacos/citations_test.py)

@@ -9,32 +9,12 @@ from violations import LATENCY_MS, Violation, Violations
 
 
 def _cancellations(h: History) -> list[Command]:
-    """The accepted ones under the rule "stop", for runs that no operator has ended or retried."""
+    """The accepted ones, for runs that no operator has ended or retried."""
     return [each for each in h.sent("cancel") if not each.error and each.key in h.live_runs()
-            and h.program["cancellation"] == "stop" and not h.sent("retry", run=each.key)]
-
-
-def cancelled_runs_are_undone(h: History) -> Violations:
-    """Unless they have done all their work, and have no undo step or end in a shield."""
-    for run in sorted({each.key for each in _cancellations(h) if h.phase(each.key) == "completed"}):
-        trace = [line.split() for line in h.result(run)]
-        started = [step for step, what in trace if what == "started"]
-        has_lost_work = any(
-            what == "failed" and h.statuses.get(f"{run}.{step}", [{}])[-1].get("cancel_requested")
-            for step, what in trace)
-        has_undo = any("undo" in h.statements[step] and "give_up" not in h.statements[step]
-                       and not h.statements[step]["undo"].get("cleanup") for step in started)
-        if not has_lost_work and (not has_undo or h.blocks(started[-1], "shielded")):
-            continue
-        if not any(what == "cancelled" for _, what in trace):
-            yield Violation("a run completes without seeing its cancellation", run)
-        for step in started:
-            if "undo" in h.statements[step] and h.is_left_applied(run, step):
-                yield Violation("a cancelled run leaves a step applied", run, step)
+            and not h.sent("retry", run=each.key)]
 
 
 def cancellations_reach_children(h: History) -> Violations:
-    """Also those from before a restart."""
     for command in _cancellations(h):
         for child in [each for each in h.live_runs() if each.startswith(command.key + ".")]:
             status = h.statuses[child][-1]
@@ -84,9 +64,8 @@ def undoing_does_not_linger(h: History) -> Violations:
             yield Violation("a failing run shows no error", run)
         for step, statement in h.statements.items():
             child = h.statuses.get(f"{run}.{step}", [{}])[0]
-            if "undo" in statement and statement["flow"] == h.statements[note.step]["flow"] and (
-                    child.get("phase") == "running" and not child["cancel_requested"]
-                    and h.program["cancellation"] == "stop"):
+            if child.get("phase") == "running" and not child["cancel_requested"] and (
+                    statement["flow"] == h.statements[note.step]["flow"]):
                 yield Violation("undoing waits for a child that it has not cancelled", run, step)
 
 
@@ -163,18 +142,16 @@ def reused_keys_start_one_run(h: History) -> Violations:
         has_unknown_field = "extra" in each.body and any(
             back.sent <= each.replied and each.sent <= back.replied for back in h.sent("go back"))
         code = each.error and each.error["code"]
-        if code == "refused" or code == "invalid_argument" and not has_unknown_field:
+        # Each start has another input, which an unfinished run rejects.
+        may_be_in_use = each.subject["phase"] not in ("", "completed") or any(
+            other.sent <= each.replied for other in others)
+        is_in_use = may_be_in_use and each.error and each.error.get("reason") == "run_exists"
+        if code == "refused" and not is_in_use or (
+                code == "invalid_argument" and not has_unknown_field):
             yield Violation("a key cannot be reused", run, unique, str(each.error))
-        # A signal that another start's run has left unread starts the next run.
-        began = min((note.time for note in h.noted("receives", run)
-                     if note.step == "input" and note.value["id"] == unique), default=0)
-        may_follow = each.value is False and any(
-            each.sent - RECOVERY_MS <= note.time <= began for note in h.noted("returns", run))
-        if not each.error and each.value != (unique in inputs) and not may_follow:
+        if each.value is False or each.may_be_applied != (unique in inputs) and (
+                code != "outcome_unknown"):
             yield Violation("a start is wrong about its run", run, unique)
-        if each.value is False and each.subject["phase"] in ("", "completed") and not any(
-                other.sent <= each.replied for other in others):
-            yield Violation("a finished run is not replaced", run, unique)
     for again in [each for each in h.commands if each.name == "repeat reuse" and not each.error]:
         started = (again.subject.get("status") or {}).get("started_ms") or 0
         is_alone = not any(each.key == again.key and each.body != again.body
@@ -185,17 +162,14 @@ def reused_keys_start_one_run(h: History) -> Violations:
 
 
 def sessions_are_separate(h: History) -> Violations:
-    """A session takes the signal that came with its own start, or one that the previous session
-    has left unread, and can start its child."""
+    """A session takes the signal that came with its own start, and can start its child."""
     begun = {note.value["id"] for note in h.noted("receives") if note.step == "input"}
-    begun |= {each.body["id"] for each in h.commands
-              if each.name == "reuse key" and each.may_be_applied and each.value is not True}
     for note in [each for each in h.notes if each.run.startswith(SESSION)]:
         if note.what == "failed" or note.what == "receives" and note.value["id"] not in begun:
             yield Violation("an earlier run reaches the next one", note.run, note.step)
 
 
-RULES = [cancelled_runs_are_undone, cancellations_reach_children, only_begun_steps_are_uncertain,
+RULES = [cancellations_reach_children, only_begun_steps_are_uncertain,
          bugs_make_runs_stuck, undoing_does_not_linger, remaining_steps_can_be_stopped,
          failed_runs_leave_their_queues, retries_come_first, late_retries_name_their_option,
          reused_keys_start_one_run, sessions_are_separate]

@@ -93,11 +93,6 @@ class History:
                 if "undo" in each:
                     self.statements["undo " + each["id"]] = each["undo"] | {"around": ()}
 
-    @property
-    def is_stand_in(self) -> bool:
-        """It ran without Troupe, and only serves comparisons."""
-        return self.language.startswith("plain-")
-
     def options(self, step: str) -> dict:
         return self.statements[step].get("options", {})
 
@@ -130,9 +125,10 @@ class History:
     def undoing(self, run: str) -> list[Attempt]:
         """Those of them that only a failure explains."""
         read = set() if self.crashes else {note.step for note in self.noted("ok", run)}
-        unwanted = {note.step for note in self.noted("withdrawn", run)} - read
+        # A rejection after an attempt with an unknown outcome is undone too.
+        given_up = {note.step for note in self.noted("waits", run)} - read
         return [each for each in self.final_steps(run) if not (
-            self.statements[each.step].get("cleanup") or each.step.split()[1] in unwanted)]
+            self.statements[each.step].get("cleanup") or each.step.split()[1] in given_up)]
 
     def noted(self, what: str, run: str = "") -> list[Note]:
         return [each for each in self.notes if each.what == what and run in ("", each.run)]
@@ -161,9 +157,9 @@ class History:
                       | {each.run for each in self.notes if not each.run.startswith(SESSION)})
 
     def may_be_cancelled(self, run: str) -> bool:
-        """A parent also cancels a child that it must undo."""
-        step = run.rpartition(".")[2]
-        return bool(self.sent("cancel", run=run)) or "undo" in self.statements.get(step, {})
+        """A parent also cancels a child when it fails, or gives up on it."""
+        return bool(self.sent("cancel", run=run)) or "." in run and any(
+            status["cancel_requested"] or not status["phase"] for status in self.statuses[run])
 
     def is_disturbed(self, run: str, first: float, last: float) -> bool:
         """Whether a fault or an operator may have held up the run's steps between these times."""
@@ -190,13 +186,9 @@ class History:
             each.is_applied for each in self.attempts_of(run, step))
 
     def is_undone(self, run: str, undo: str) -> bool:
-        """Also if the undo step was rejected or purged, which the run's error reports."""
-        handler = self.statements[undo].get("handler")
-        if handler and self.purged("ledger"):
-            return True
-        if handler == "ok":
+        if "handler" in self.statements[undo]:
             return f"{run} {undo}" in self.stored("ledger")
-        return any(each.reply != "error" for each in self.attempts_of(run, undo))
+        return any(each.is_applied for each in self.attempts_of(run, undo))
 
     def is_left_applied(self, run: str, step: str) -> bool:
         """For a step with an undo or cleanup step."""

@@ -28,7 +28,7 @@ COMMANDS = ["cancel", "resume", "retry", "terminate", "delete", "pause", "replac
             "cancel effect", "purge", "purge run", "retry letters", "drop letters", "pause type",
             "pause app", "reuse key"]
 # With these, a run may end in an unusual way.
-LATE_ENDINGS = ["long wait", "long rate", "child undo", "unstorable", "leftovers"]
+LATE_ENDINGS = ["long wait", "long rate", "child cleanup", "unstorable", "leftovers"]
 # These need real processes.
 REAL_COMMANDS = ["restore", "reshard", "erase", "rescue", "pause node", "pin"]
 FEATURES = [*STEPS, *BLOCKS, *ENDINGS, *OPTIONS, *COMMANDS, *REAL_COMMANDS, "undo", "undo call",
@@ -38,8 +38,8 @@ FEATURES = [*STEPS, *BLOCKS, *ENDINGS, *OPTIONS, *COMMANDS, *REAL_COMMANDS, "und
             "rate", "served types", *LATE_ENDINGS, "nested child", "shielded restart"]
 # Most rules need one of these, so more programs have them.
 FAVOURED = {"try", "undo", "limit", "at_most_once", "no wait", "upgrade", "go back", "replace",
-            "undo uncertain", "await run", "give up", "cleanup", "child", "cancel", "child undo",
-            "nested child", "leftovers", "fail", "rate"}
+            "undo uncertain", "await run", "give up", "cleanup", "child", "cancel",
+            "child cleanup", "nested child", "leftovers", "fail", "rate"}
 # With these, a correct result depends on timing.
 TIMING = {*COMMANDS, *REAL_COMMANDS, "retry_period", "branches", "no wait", "close race", "expiry",
           "cancel run", "rate", *LATE_ENDINGS}
@@ -92,7 +92,6 @@ class Generator:
         periods = [HOUR_MS, DAY_MS] if self.uses("long rate", 0.7) else [RATE_PERIOD_MS]
         period_ms = self.pick(periods) * self.uses("rate", 0.7)
         return {"shards": self.pick([1, 1, 2]),
-                "cancellation": self.pick(["stop", "stop", "stop", "interrupt"]),
                 "versions": [1, 2] if "upgrade" in self.features else [1],
                 "keep_runs": self.uses("upgrade", 0.2),
                 "retries_exceptions": "retry exceptions" in self.features,
@@ -191,7 +190,10 @@ class Generator:
                 if made["limited"] and self.uses("limit key", 0.8):
                     made["limit_key"] = self.pick(LIMIT_KEYS)
             case "call" | "send":
-                throws = ["flaky"] * 3 if "retry exceptions" in self.features else ["throw"]
+                # A message is always retried, so its handler's bug would block the actor.
+                throws = ["throw" if made["do"] == "call" else "flaky"]
+                if "retry exceptions" in self.features:
+                    throws = ["flaky"] * 3
                 made["handler"] = self.pick(["ok", "ok", "reject", *throws])
             case "sleep":
                 is_long = self.uses("long wait", 0.3)
@@ -206,8 +208,9 @@ class Generator:
                 made["child"] = self.last_child
             case "await run" | "cancel run":
                 made["run"] = self.other_run
-        is_undone = made["do"] == "child" and self.uses("child undo", 0.7)
-        if is_undone or made["do"] in ("effect", "call") and self.uses("undo", 0.7):
+        if made["do"] == "child" and self.uses("child cleanup", 0.7):
+            made["undo"] = self.undo() | {"cleanup": True}
+        elif made["do"] in ("effect", "call") and self.uses("undo", 0.7):
             made["undo"] = self.undo()
             if made["do"] == "effect" and "undo uncertain" not in self.features:
                 made["options"] = {}
@@ -216,7 +219,8 @@ class Generator:
     def undo(self) -> dict:
         is_cleanup = self.uses("cleanup")
         if self.uses("undo call"):
-            return {"handler": self.pick(["ok", "ok", "reject"]), "cleanup": is_cleanup}
+            throws = "flaky" if "retry exceptions" in self.features else "throw"
+            return {"handler": self.pick(["ok", "ok", throws]), "cleanup": is_cleanup}
         return self.effect() | {"cleanup": is_cleanup}
 
     def effect(self) -> dict:

@@ -17,7 +17,7 @@ RETRY_PERIOD_MS, TIMEOUT_MS, TIMEOUTS_MAX = 12 * 3_600_000, 60_000, 5
 def check(h: History) -> list[Violation]:
     if h.errors:
         return [Violation("the trial does not finish", detail="; ".join(h.errors))]
-    return [] if h.is_stand_in else [violation for rule in RULES for violation in rule(h)]
+    return [violation for rule in RULES for violation in rule(h)]
 
 
 def may_have_expired(h: History, written: float) -> bool:
@@ -173,7 +173,10 @@ def versions_wait(h: History) -> Violations:
 def steps_have_one_key(h: History) -> Violations:
     owners: dict[str, tuple[str, str]] = {}
     for (run, step), attempts in h.by_step().items():
-        if len({each.key for each in attempts}) > 1 + len(h.sent("retry", run=run)):
+        # A repair gives a rejected step a new key, and `resume` repeats only undo steps.
+        repairs = h.sent("retry", *["resume"] * step.startswith("undo"), run=run)
+        if len({each.key for each in attempts}) > 1 + min(
+                len(repairs), sum(each.reply == "reject" for each in attempts)):
             yield Violation("a step changes its key", run, step)
         if any(owners.setdefault(each.key, (run, step)) != (run, step) for each in attempts):
             yield Violation("two steps share a key", run, step)
@@ -279,7 +282,7 @@ def steps_make_progress(h: History) -> Violations:
 
 def failed_runs_are_undone(h: History) -> Violations:
     for run in h.live_runs():
-        if h.phase(run) == "completed" and h.undoing(run) and not h.may_be_cancelled(run):
+        if h.phase(run) == "completed" and h.undoing(run):
             yield Violation("a completed run is undone", run)
         if not (h.phase(run) == "failed" or not h.phase(run) and h.undoing(run)):
             continue
@@ -304,19 +307,11 @@ def progress_is_stored(h: History) -> Violations:
             yield Violation("a run's last progress is lost", run, values[-1])
 
 
-def was_on_its_way(h: History, first: Attempt) -> bool:
-    """Undoing does not wait for an effect without an undo step, so their requests may cross."""
-    statement = h.statements[first.step]
-    return "undo" not in statement and not statement.get("limited") and any(
-        note.step == first.step and note.time <= h.undoing(first.run)[0].began
-        and first.began <= note.time + LATENCY_MS for note in h.noted("started", first.run))
-
-
 def undoing_is_final(h: History) -> Violations:
     """After a crash, a delayed request may still reach the service."""
     for (run, step), attempts in h.by_step().items():
         undoing, own = h.undoing(run), h.attempts_of(run, "undo " + step)
-        if step.startswith("undo") or not undoing or was_on_its_way(h, attempts[0]):
+        if step.startswith("undo") or not undoing:
             continue
         for forward, undo in [(attempts[0], undoing[0]), *zip(attempts[-1:], own)]:
             if forward.began > undo.began and not h.has_crash(forward.began, forward.began):
@@ -340,13 +335,9 @@ def cancellations_arrive(h: History) -> Violations:
         run = command.key
         if command.error or run not in h.live_runs() or h.sent("retry", run=run):
             continue
-        # Under the rule "interrupt", a restart forgets a cancellation that the code has caught.
-        is_used = h.program["cancellation"] == "interrupt" and any(
-            h.statements[note.step]["flow"] in h.restarted_flows(run)
-            for note in h.noted("cancelled", run))
-        if h.phase(run) and not h.statuses[run][-1]["cancel_requested"] and not is_used:
+        if h.phase(run) and not h.statuses[run][-1]["cancel_requested"]:
             yield Violation("a cancellation is dropped", run)
-        for each in h.attempts if h.program["cancellation"] == "stop" else []:
+        for each in h.attempts:
             is_exempt = each.step.startswith("undo") or h.blocks(each.step, "shielded")
             if each.run == run and each.began > command.replied + LATENCY_MS and not (
                     is_exempt or h.has_crash(each.began, each.began)):
@@ -460,7 +451,7 @@ RULES = [calls_apply_once, errors_show_their_cause, steps_have_one_key, at_most_
          rows_agree_with_fields, *ending_rules.RULES]
 
 
-def summary_at_end(h: History, run: str) -> dict:
+def summary(h: History, run: str) -> dict:
     return {"phase": h.phase(run), "result": sorted(h.result(run)),
             "progress": h.statuses[run][-1].get("progress"),
             "attempts": sorted(each.step for each in h.attempts if each.run == run),
@@ -469,24 +460,8 @@ def summary_at_end(h: History, run: str) -> dict:
             "dead letters": len(h.letters(run))} if run in h.statuses else {}
 
 
-def summary_before_repairs(h: History, run: str) -> dict:
-    """A stand-in has no operator, so its runs stay stuck, or keep waiting for a signal."""
-    notes = [each for each in h.notes if each.run == run and each.time < h.fixed]
-    if not notes:
-        return {}
-    status = h.statuses[run][0]
-    attempts = [each.step for each in h.attempts if each.run == run and each.began < h.fixed]
-    return {"phase": status["phase"], "result": sorted(status["result"] or []),
-            "outcomes": sorted({(each.step, each.what) for each in notes if each.value is None}),
-            "progress": status.get("progress"), "attempts": sorted(attempts),
-            "undo order": [each for each in attempts if each.startswith("undo")],
-            "calls": sorted({message for message, time in h.handled
-                             if message.split()[0] == run and time < h.fixed})}
-
-
 def compare(one: History, other: History) -> Violations:
     """For a program whose results do not depend on timing."""
-    summary = summary_before_repairs if one.is_stand_in or other.is_stand_in else summary_at_end
     for run in sorted({*one.statuses, *other.statuses}):
         first, second = summary(one, run), summary(other, run)
         for part in [part for part in first | second if first.get(part) != second.get(part)][:1]:

@@ -5,12 +5,11 @@ import contextlib
 import copy
 import unittest
 
-import orders
 import rules
 from history import Attempt, Command, History, Note
 
 ONCE = {"do": "effect", "options": {"at_most_once": True}}
-PROGRAM = {"cancellation": "stop", "lifetimes_ms": [5000, 10**9], "limit": 1, "flows": {"a": [
+PROGRAM = {"lifetimes_ms": [5000, 10**9], "limit": 1, "flows": {"a": [
     {"id": "book", "do": "effect", "undo": {}},
     {"id": "hold", "do": "effect", "undo": {"handler": "ok"}},
     {"id": "text", "do": "effect", "limited": True, "limit_key": "x"},
@@ -73,24 +72,12 @@ class Rules(unittest.TestCase):
         self.command(name).subject = letter
         return letter
 
-    def cross_undo_step(self):
-        self.status["phase"] = "failed"
-        self.attempt("undo book")
-        started, effect = self.note("pay", "started"), self.attempt("pay")
-        effect.began = started.time + rules.LATENCY_MS
-        return started, effect
-
     def cancel_permit_holder(self):
         self.attempt("mail", "slow").ended += 9000
         cancel = self.command("cancel effect")
         cancel.subject = {"value": {"run": "a1", "step": "mail"}}
         self.attempt("mail", "slow", run="a2").ended += 9000
         return cancel
-
-    def catch_and_restart(self):
-        self.h.program = PROGRAM | {"cancellation": "interrupt"}
-        self.command("cancel")
-        return self.note("nap", "cancelled"), self.note("again", "restarts")
 
     @contextlib.contextmanager
     def breaks(self, what):
@@ -238,6 +225,20 @@ class Rules(unittest.TestCase):
         with self.breaks("a step changes its key"):
             self.attempt("book").key = "another"
 
+    def test_resume_changes_only_the_key_of_a_rejected_undo_step(self):
+        self.status["phase"] = "failed"
+        first = self.attempt("undo book", "reject")
+        self.command("resume")
+        self.attempt("undo book").key = "another"
+        with self.breaks("a step changes its key"):
+            first.reply = "lost"
+
+    def test_a_rejected_undo_step_has_not_undone_its_step(self):
+        self.status["phase"] = "failed"
+        _, undo = self.attempt("book"), self.attempt("undo book")
+        with self.breaks("a failed run leaves a step applied"):
+            undo.reply = "reject"
+
     def test_steps_have_different_keys(self):
         book, mail = self.attempt("book"), self.attempt("mail")
         with self.breaks("two steps share a key"):
@@ -325,26 +326,6 @@ class Rules(unittest.TestCase):
         with self.breaks("a step begins after undoing has"):
             self.attempt("pay")
 
-    def test_only_an_effect_that_started_earlier_may_cross_an_undo_step(self):
-        started, _ = self.cross_undo_step()
-        with self.breaks("a step begins after undoing has"):
-            started.time += 1
-
-    def test_a_queued_effect_may_not_cross_an_undo_step(self):
-        _, effect = self.cross_undo_step()
-        with self.breaks("a step begins after undoing has"):
-            effect.began += 1
-
-    def test_an_effect_may_not_cross_its_own_undo_step(self):
-        started, effect = self.cross_undo_step()
-        with self.breaks("a step begins after undoing has"):
-            started.step = effect.step = "book"
-
-    def test_a_limited_effect_may_not_cross_an_undo_step(self):
-        started, effect = self.cross_undo_step()
-        with self.breaks("a step begins after undoing has"):
-            started.step = effect.step = "mail"
-
     def test_a_signal_is_received_once(self):
         first = self.signal()
         with self.breaks("a signal is received twice"):
@@ -360,27 +341,6 @@ class Rules(unittest.TestCase):
         self.status["phase"] = "failed"
         with self.breaks("a cancellation is dropped"):
             self.command("cancel")
-
-    def test_a_restart_forgets_only_a_caught_cancellation(self):
-        caught, _ = self.catch_and_restart()
-        with self.breaks("a cancellation is dropped"):
-            self.h.notes.remove(caught)
-
-    def test_only_a_restart_forgets_a_caught_cancellation(self):
-        _, restart = self.catch_and_restart()
-        with self.breaks("a cancellation is dropped"):
-            self.h.notes.remove(restart)
-
-    def test_a_restart_does_not_excuse_a_later_cancellation(self):
-        caught, _ = self.catch_and_restart()
-        with self.breaks("a cancellation is dropped"):
-            caught.step = "rest"
-
-    def test_a_restart_keeps_a_cancellation_under_the_stop_rule(self):
-        self.status["phase"] = "failed"
-        self.catch_and_restart()
-        with self.breaks("a cancellation is dropped"):
-            self.h.program["cancellation"] = "stop"
 
     def test_a_cancellation_stops_later_steps(self):
         self.status.update(phase="failed", cancel_requested=True)
@@ -465,7 +425,7 @@ class Rules(unittest.TestCase):
 
     def test_a_cancelled_step_is_undone_unless_it_is_read(self):
         self.attempt("bid")
-        self.note("bid", "withdrawn")
+        self.note("bid", "waits"), self.note("bid", "withdrawn")
         self.attempt("undo bid")
         with self.breaks("a completed run is undone"):
             self.note("bid", "ok")
@@ -520,21 +480,6 @@ class Rules(unittest.TestCase):
         if has_begun:
             self.h.notes.append(Note("session-a", "input", "receives", {"id": unique, "extra": ""}))
         return command
-
-    def test_a_cancelled_run_completes_only_after_a_shield_or_the_exception(self):
-        self.command("cancel")
-        self.status.update(cancel_requested=True, result=["book started", "wire started"])
-        self.attempt("book"), self.attempt("undo book")
-        self.h.commands[-1].replied = self.h.now
-        with self.breaks("a run completes without seeing its cancellation"):
-            self.status["result"].reverse()
-
-    def test_a_cancelled_run_is_undone(self):
-        self.attempt("book"), self.attempt("undo book"), self.command("cancel")
-        self.status.update(cancel_requested=True,
-                           result=["book started", "book ok", "nap cancelled"])
-        with self.breaks("a cancelled run leaves a step applied"):
-            self.h.attempts.pop()
 
     def test_a_cancellation_reaches_a_child(self):
         self.command("cancel")
@@ -608,25 +553,15 @@ class Rules(unittest.TestCase):
         with self.breaks("a late retry does not name its option"):
             self.status["error"] = "step 1 (effect text) has an unknown outcome: no worker"
 
-    def test_a_start_that_reuses_a_key_replaces_a_finished_run(self):
+    def test_a_start_that_reuses_a_key_replaces_only_a_finished_run(self):
         self.reuse("m1", True, "")
-        second = self.reuse("m2", False, "running")
-        with self.breaks("a finished run is not replaced"):
+        second = self.reuse("m2", None, "running")
+        second.error = {"code": "refused", "reason": "run_exists"}
+        with self.breaks("a key cannot be reused"):
             second.subject["phase"] = "completed"
         second.subject["phase"] = "running"
         with self.breaks("a start is wrong about its run"):
-            second.value = True
-        second.value = False
-        with self.breaks("a key cannot be reused"):
-            second.value, second.error = None, {"code": "refused"}
-
-    def test_an_unread_signal_starts_a_run_only_after_the_earlier_one_has_returned(self):
-        self.reuse("m1", True, ""), self.reuse("m2", False, "running")
-        returns = Note("session-a", "", "returns", [], self.h.now)
-        self.h.notes += [returns, Note("session-a", "input", "receives",
-                                       {"id": "m2", "extra": ""}, self.h.now + 10)]
-        with self.breaks("a start is wrong about its run"):
-            returns.time += 20
+            second.value, second.error = True, None
 
     def test_a_start_with_a_field_of_version_2_is_rejected_only_while_going_back(self):
         start = self.reuse("m1", None, "")
@@ -645,64 +580,16 @@ class Rules(unittest.TestCase):
             again.subject["status"]["started_ms"] = again.sent
 
     def test_a_session_gets_only_signals_that_came_with_a_start(self):
-        self.reuse("m1", True, ""), self.reuse("m2", False, "running")
-        self.h.notes.append(Note("session-a", "nap", "receives", {"id": "m2", "extra": ""}))
+        self.reuse("m1", True, ""), self.command("signal", "session-a", id="m2")
+        self.h.commands[-1].error = {"code": "outcome_unknown"}
         with self.breaks("an earlier run reaches the next one"):
-            self.h.commands[-1].name = "signal"
-
-    def test_a_stand_in_is_compared_only_up_to_the_repairs(self):
-        self.note("book", "started")
-        plain = copy.deepcopy(self.h)
-        plain.language, self.h.fixed = "plain-python", 1000
-        repeated = self.attempt("book")
-        self.assertEqual(list(rules.compare(self.h, plain)), [])
-        repeated.began = 0
-        self.assertEqual([each.part for each in rules.compare(self.h, plain)], ["attempts"])
+            self.h.notes.append(Note("session-a", "nap", "receives", {"id": "m2", "extra": ""}))
 
     def test_languages_make_the_same_attempts(self):
         other = copy.deepcopy(self.h)
         self.assertEqual(list(rules.compare(self.h, other)), [])
         self.attempt("book")
         self.assertEqual([each.part for each in rules.compare(self.h, other)], ["attempts"])
-
-
-class Orders(unittest.TestCase):
-    PROGRAM = {"flows": {"a": [
-        {"id": entry, "do": "effect", "entry": entry, "options": {},
-         "undo": {"entry": undo, "options": {}}}
-        for entry, undo in [("charge", "refund"), ("ship", "recall"), ("coupon", "restore")]]}}
-    STEPS = {"refund": "undo charge", "recall": "undo ship", "restore": "undo coupon"}
-
-    def faults(self, phase, *entries, cancels=True):
-        """The phase "undone" is that of a failed order. The service rejects each "restore"."""
-        status = {"phase": phase.replace("undone", "failed"), "undone": phase == "undone"}
-        h = History(self.PROGRAM, statuses={"a1": [status]})
-        h.attempts += [Attempt("a1", self.STEPS.get(entry, entry), str(key),
-                               "reject" if entry == "restore" else "ok", 0, 0)
-                       for key, entry in enumerate(entries)]
-        h.commands += [Command("cancel", "a1", {}, 0)] * cancels
-        return [each.what for each in orders.check(h)]
-
-    def test_an_order_may_be_done_undone_or_stuck(self):
-        self.assertEqual(self.faults("completed", "charge", "ship"), [])
-        self.assertEqual(self.faults("undone", "charge", "ship", "recall", "refund"), [])
-        self.assertEqual(self.faults("failed", "charge", "coupon", "restore", "refund"), [])
-        self.assertEqual(self.faults("stuck", "charge"), [])
-
-    def test_any_other_ledger_is_wrong(self):
-        for what, *history in [
-                ("an order is both refunded and shipped", "undone", "charge", "ship", "refund"),
-                ("an order is both refunded and shipped", "stuck", "charge", "ship", "refund"),
-                ("an order is shipped after its refund", "undone", "refund", "ship", "recall"),
-                ("an order is refunded twice", "undone", "charge", "refund", "refund"),
-                ("an order is paid for, and neither shipped nor stuck", "failed", "charge"),
-                ("an order wrongly says that it was undone", "undone"),
-                ("an order wrongly says that it was undone", "undone", "restore", "refund"),
-                ("a refunded order does not say that it was undone", "failed", "refund"),
-                ("a refunded order has completed", "completed", "charge", "refund")]:
-            self.assertEqual(self.faults(*history), [what])
-        self.assertEqual(self.faults("undone", "charge", "refund", cancels=False),
-                         ["time alone has undone an order"])
 
 
 if __name__ == "__main__":

@@ -1,34 +1,35 @@
 #!/usr/bin/env python3
-"""Runs generated programs, and shrinks one that fails: see README.md."""
+"""Runs all small programs, or random ones, and shows the smallest that fails: see README.md."""
 
 import argparse
 import json
+import math
+import os
 import shlex
 import sys
 from collections import defaultdict
 from pathlib import Path
 
-import orders
 import programs
 import rules
+import small_programs
+from batches import STEPS_MAX
+from enumerator import Enumerator
 from history import History
 from rules import Violation
 from stages import Stage
 
 HERE = Path(__file__).resolve().parent
 BUILD = HERE.parents[1] / "build"
-CPP_STAGE = BUILD / "release/tests/generated/troupe_cpp_stage"
+CPP_STAGE = os.environ.get("CPP_STAGE") or BUILD / "release/tests/generated/troupe_cpp_stage"
 SIMULATED = set(programs.FEATURES) - set(programs.REAL_COMMANDS)
 WORKERS = SIMULATED - {"cancel effect"}  # Only a C++ app lists its effects.
-PLAIN = WORKERS - programs.TIMING - {"served types"}
 # The command of each stage, and the features that it can run.
 STAGES = {
     "python": ([sys.executable, HERE / "python/stage.py"], WORKERS),
     "typescript": (["node", HERE / "typescript/stage.mjs"], WORKERS),
     "pyc": ([sys.executable, HERE / "python/compiled.py"], WORKERS),
     "minified": (["node", HERE / "typescript/minified.mjs"], WORKERS),
-    "plain-python": ([sys.executable, HERE / "python/stand_in.py"], PLAIN),
-    "plain-javascript": (["node", HERE / "typescript/stand-in.mjs"], PLAIN),
     "cpp": ([CPP_STAGE], SIMULATED - {"outage", "error page", "go back", "branches",
                                       "remove type", "rename", "served types"}),
     "processes": ([sys.executable, HERE / "python/processes.py"],
@@ -43,8 +44,7 @@ STAGES |= {f"agent-{name}": (["env", "GENERATED_AGENTS=1", *STAGES[name][0]],
            for name in ("python", "processes")}
 # The documented differences between the languages. A comparison leaves these features out.
 DIFFERENCES = {
-    "cpp": {"timeout",  # An attempt cannot be abandoned, so a late result counts.
-            "undo uncertain"},  # Its run is stuck, even if the step has an undo step.
+    "cpp": {"timeout"},  # An attempt cannot be abandoned, so a late result counts.
 }
 
 
@@ -69,8 +69,7 @@ class Search:
 
     def findings(self, histories: list[History]) -> dict[str, Violation]:
         """The first violation of each kind."""
-        check = orders.check if "orders" in histories[0].program else rules.check
-        found = [violation for each in histories for violation in check(each)]
+        found = [violation for each in histories for violation in rules.check(each)]
         found = found or [violation for each in histories[1:]
                           for violation in rules.compare(histories[0], each)]
         return {each.what: each for each in reversed(found)}
@@ -81,8 +80,7 @@ class Search:
     def try_seeds(self) -> bool:
         seeds = defaultdict(list)
         for seed in self.options.seeds:
-            program = (orders.generate(seed, self.options.orders) if self.options.orders
-                       else programs.generate(seed, self.features))
+            program = programs.generate(seed, self.features)
             plan = self.empty_plan(seed) if self.compares else None
             for title in self.findings(self.run(program, plan)):
                 seeds[title].append(seed)
@@ -96,13 +94,22 @@ class Search:
         print(f"{len(self.options.seeds)} seeds, {len(failed)} failed")
         return not failed
 
+    def enumerate(self, small: list[small_programs.Program]) -> bool:
+        found = Enumerator(self.stages, self.options.troubles)
+        try:
+            found.try_programs(small)
+        finally:  # Also after Ctrl-C.
+            found.report(has_timelines=not self.options.list)
+            print(f"{len(small)} programs, {found.cases} cases, {found.failed_cases} failed")
+        return not found.failed_cases
+
     def shrink(self, program: dict, title: str) -> Path:
         """Returns the program's file, which is beside that of the plan."""
         plan = self.empty_plan(program["seed"]).replace(self.plan_file(program["seed"]))
         if title not in self.findings(self.run(program, plan)):
             self.stages[0].explore(program, None, lambda h: title in self.findings([h]))
-        position, simpler = 0, orders.simpler if "orders" in program else programs.simpler
-        while position < len(candidates := list(simpler(program))):
+        position = 0
+        while position < len(candidates := list(programs.simpler(program))):
             if title in self.findings(self.run(candidates[position], plan)):
                 program = candidates[position]
             else:
@@ -123,7 +130,7 @@ class Search:
         return not found
 
 
-def seed_range(text: str) -> range:
+def number_range(text: str) -> range:
     first, _, last = text.partition("..")
     if not 0 <= int(first) <= int(last or first):
         raise ValueError(text)
@@ -134,16 +141,28 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     add = parser.add_argument
     add("--language", nargs="+", choices=STAGES, required=True, help="several are compared")
-    add("--seeds", type=seed_range, default="1..10", metavar="A..B", help="default: 1..10")
-    add("--orders", choices=["strict", "stop"], help="check the ledgers of orders, under this rule")
-    add("--list", action="store_true", help="list the failures of all seeds, and shrink none")
+    add("--seeds", type=number_range, default="1..10", metavar="A..B", help="default: 1..10")
+    add("--parts", type=number_range, metavar="A..B", help="enumerate the programs of these sizes")
+    add("--without", nargs="+", choices=small_programs.NAMES, default=[], metavar="PART",
+        help="leave out the programs that have one of these parts")
+    add("--program", type=small_programs.parse, action="append", default=[], metavar="TEXT",
+        help="enumerate the cases of this program")
+    add("--troubles", type=int, default=math.inf, help="the most in one case; default: no limit")
+    add("--list", action="store_true", help="list all failures, without shrinking or timelines")
     add("--repeat", type=Path, metavar="FILE", help="run a saved program with its plan")
     add("--directory", type=Path, default=BUILD / "generated", help="for saved programs and plans")
     options = parser.parse_args()
-    if options.orders and len(options.language) > 1:
-        parser.error("--orders takes one language, because its results depend on timing")
+    without = frozenset(options.without + ["gather"] * ("cpp" in options.language))
+    small = [each for size in options.parts or [] if size
+             for each in small_programs.programs(size, without)] + options.program
+    if any(len(small_programs.steps_of(each)) > STEPS_MAX for each in small):
+        parser.error(f"a program can have at most {STEPS_MAX} steps, calls and children")
+    if small and any(each.endswith("processes") for each in options.language):
+        parser.error("the enumerator needs virtual time, which the stage `processes` lacks")
     search = Search(options)
     try:
+        if small:
+            return int(not search.enumerate(small))
         return int(not (search.repeat(options.repeat) if options.repeat else search.try_seeds()))
     finally:
         for stage in search.stages:

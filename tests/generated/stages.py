@@ -1,7 +1,7 @@
 """Serves a *stage*: the process that runs programs in one language's simulator.
 
-The stage writes an event as a line of JSON, with its `kind` and `time`, and reads one in reply. So
-the mock service, the users and the checker exist once, for all languages.
+The stage writes an event as a line of JSON, with its `kind` and `time`, and reads one in reply
+unless it is a note. So the mock service, the users and the checker exist once, for all languages.
 """
 
 import json
@@ -9,6 +9,7 @@ import subprocess
 from collections.abc import Callable
 from pathlib import Path
 
+from batches import Batch
 from history import Attempt, Command, History, Note
 from programs import FLOWS
 from users import Task, Unavailable, Users
@@ -92,10 +93,6 @@ class Trial:
             reply = history.statements[step]["handler"]
             history.attempts.append(Attempt(run, step, message, reply, now, now))
 
-    def status(self, run: str, status: dict) -> None:
-        """From a stand-in, in which no operator reads it."""
-        self.history.statuses[run] = [{"result": None, "error": ""} | status]
-
     def crash(self) -> None:
         self.history.crashes.append(self.history.now)
 
@@ -119,14 +116,36 @@ class Stage:
     def write(self, value: object) -> None:
         print(json.dumps(value), file=self.process.stdin, flush=True)
 
+    def begin(self, job: dict) -> None:
+        self.process = self.process or subprocess.Popen(
+            [*self.command, self.directory.resolve()],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self.write(job)
+
+    def answer(self, listener: Trial | Batch, kind: str, event: dict) -> None:
+        reply = getattr(listener, kind)(**event)
+        if kind != "note":
+            self.write(reply)
+
+    def follow(self, batch: Batch) -> str:
+        """Runs its script on one node, without a plan. Returns the simulation's failure, if any."""
+        self.begin({"program": batch.program, "is_script": True})
+        for line in self.process.stdout:
+            event = json.loads(line)
+            kind, batch.now = event.pop("kind"), event.pop("time")
+            if kind == "end":
+                return event["report"]
+            if kind == "begin":
+                self.write(None)
+            else:
+                self.answer(batch, kind, event)
+        raise RuntimeError(f"the stage {self.language} exits with {self.process.wait()}")
+
     def explore(self, program: dict, plan: Path | None,
                 fails: Callable[[History], bool] | None = None) -> History:
         """Runs this plan, or that of the program's seed, and returns the last history. If `fails`
         is true of it, the explorer shrinks the plan, and writes generated-SEED.plan."""
-        self.process = self.process or subprocess.Popen(
-            [*self.command, self.directory.resolve()],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-        self.write({"program": program, "keys": FLOWS, "actions": PLAN_ACTIONS_MAX,
+        self.begin({"program": program, "keys": FLOWS, "actions": PLAN_ACTIONS_MAX,
                     "plan": str(plan or ""), "directory": str(self.directory)})
         trial = None
         for line in self.process.stdout:
@@ -150,5 +169,5 @@ class Stage:
                 return trial.history
             else:
                 trial.history.now = time
-                self.write(getattr(trial, kind)(**event))
+                self.answer(trial, kind, event)
         raise RuntimeError(f"seed {program['seed']}: the stage exits with {self.process.wait()}")

@@ -188,12 +188,10 @@ class Users:
         start.error, start.replied = signal.error, signal.replied
 
     def start_again(self, run: str, other: dict, signals: bool) -> Task:
-        """Another input is rejected, unless it comes with a signal. It is then ignored."""
-        if signals:
-            action = call("job", run, "go", **self.payload()) | {"input": other}
-            yield from self.send("signal", action)
-        else:
-            yield from self.send("start again", call("job", run, "start", **other))
+        """Another input is rejected, also if it comes with a signal."""
+        with_signal = call("job", run, "go", **self.payload()) | {"input": other}
+        yield from self.send("start again",
+                             with_signal if signals else call("job", run, "start", **other))
 
     def reuse_key(self, run: str) -> Task:
         """Starts a session with its signal, and repeats that request once the session is over."""

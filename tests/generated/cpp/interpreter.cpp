@@ -86,6 +86,14 @@ bool is_down(const context& c, const add& m) {
       "is_down", {{"message", m.id}, {"cluster_time", c.now().time_since_epoch().count()}});
 }
 
+/// The mock service decides how the handler ends, and keeps its ledger.
+outcome<void> ask_service(const add& m) {
+  const json reply = current_link->ask("handle", {{"message", m.id}});
+  if (reply == "reject") return reject("the handler rejects it");
+  if (reply == "error") throw std::runtime_error("no response");
+  return {};
+}
+
 struct failing {};
 struct retrying {
   TROUPE_RETRY_EXCEPTIONS()
@@ -98,9 +106,9 @@ struct item_list : OnException {
   using api = list<add, show>;
 
   outcome<void> on(context& c, const add& m) {
+    if (m.handler == "ask") return ask_service(m);
     if (m.handler == "later") {
-      c.set_timer(m.id, milliseconds(current_program->value("timer_ms", 0)),
-                  add{m.id, std::is_same_v<OnException, retrying> ? "flaky" : "ok"});
+      c.set_timer(m.id, milliseconds(current_program->value("timer_ms", 0)), add{m.id, "flaky"});
       return {};
     }
     current_link->note("", m.id, "handled", current_link->is_fixed);
@@ -141,7 +149,7 @@ any_request request_for(const json& effect, const std::string& run, const std::s
 }
 
 effect_options options_of(const json& given) {
-  effect_options options{.at_most_once = given.contains("at_most_once")};
+  effect_options options{.concurrency = 1024, .at_most_once = given.contains("at_most_once")};
   if (given.contains("retries")) options.retries = given.at("retries").get<int>();
   const auto read = [&](const char* name, milliseconds& into) {
     into = milliseconds(given.value(name, into.count()));
@@ -162,6 +170,22 @@ void add_effects(app& to, const json& sets) {
 
 // ---- workflows ---------------------------------------------------------------------------------
 
+/// Stands for the StepTimeout of the SDKs.
+struct deadline_passed : std::runtime_error {
+  deadline_passed() : std::runtime_error("the deadline has passed") {}
+};
+
+const char* outcome_of(const std::exception& e) {
+  if (dynamic_cast<const run_cancelled*>(&e) != nullptr) return "cancelled";
+  if (dynamic_cast<const step_uncertain*>(&e) != nullptr) return "uncertain";
+  if (dynamic_cast<const step_failed*>(&e) != nullptr) return "failed";
+  return dynamic_cast<const deadline_passed*>(&e) != nullptr ? "timeout" : "bug";
+}
+
+std::string id_of(const json& statement) {
+  return statement.at("id");
+}
+
 template <class Version, class Job>
 class interpreter {
   using input = typename Version::input;
@@ -173,7 +197,12 @@ class interpreter {
 
   trace run(const input& given) {
     if (!given.id.empty()) note_payload("input", given);
-    block(current_program->at("flows").at(given.flow.name));
+    try {
+      block(current_program->at("flows").at(given.flow.name));
+    } catch (const std::exception& e) {
+      current_link->note(w_.key(), "", "throws", outcome_of(e));
+      throw;
+    }
     current_link->note(w_.key(), "", "returns", trace_);
     return trace_;
   }
@@ -181,15 +210,15 @@ class interpreter {
  private:
   using started = std::variant<step<void>, step<go>, step<trace>, step<contents<Version>>>;
 
-  void note_payload(const json& id, const auto& got) {
+  void note_payload(const std::string& id, const auto& got) {
     json payload{{"id", got.id}, {"extra", ""}};
     if constexpr (has_extra<Version>) payload["extra"] = got.extra;
     current_link->note(w_.key(), id, "receives", payload);
   }
 
   void record(const json& s, const char* outcome) {
-    trace_.push_back(s.at("id").get<std::string>() + ' ' + outcome);
-    current_link->note(w_.key(), s.at("id"), outcome);
+    trace_.push_back(id_of(s) + ' ' + outcome);
+    current_link->note(w_.key(), id_of(s), outcome);
   }
 
   void block(const json& statements) {
@@ -202,7 +231,10 @@ class interpreter {
     if (kind == "try") {
       try_block(s);
     } else if (kind == "parallel") {
-      parallel(s.at("body"), s.contains("blanket"));
+      parallel(s.at("body"));
+    } else if (kind == "in order") {
+      const auto all = start_all(s.at("body"));
+      for (std::size_t i = 0; i < all.size(); ++i) wait(s.at("body").at(i), all[i]);
     } else if (kind == "race") {
       race(s.at("body"));
     } else if (kind == "shielded") {
@@ -232,16 +264,16 @@ class interpreter {
   void try_block(const json& s) {
     try {
       block(s.at("body"));
-    } catch (const run_cancelled&) {
-      if (!s.contains("blanket")) throw;
-    } catch (const std::runtime_error&) {
+    } catch (const std::runtime_error& e) {
+      if (dynamic_cast<const run_cancelled*>(&e) != nullptr && !s.contains("blanket")) throw;
+      current_link->note(w_.key(), id_of(s), "catches", outcome_of(e));
       block(s.at("catch"));
       if (s.value("rethrow", false)) throw;
     }
   }
 
-  /// Waits for all steps, and then throws the first error unless it ignores them.
-  void parallel(const json& body, bool ignores_errors) {
+  /// Waits for all steps, and then throws the first error.
+  void parallel(const json& body) {
     std::exception_ptr first;
     const auto all = start_all(body);
     for (std::size_t i = 0; i < all.size(); ++i) {
@@ -251,11 +283,12 @@ class interpreter {
         if (!first) first = std::current_exception();
       }
     }
-    if (first && !ignores_errors) std::rethrow_exception(first);
+    if (first) std::rethrow_exception(first);
   }
 
   void race(const json& body) {
     const auto all = start_all(body);
+    for (const auto& s : body) current_link->note(w_.key(), id_of(s), "waits");
     const auto first_wins = [&](const auto& a, const auto& b) { return w_.race(a, b) == a; };
     const auto winner = std::visit(first_wins, all.front(), all.back()) ? 0 : all.size() - 1;
     wait(body[winner], all[winner]);
@@ -283,9 +316,10 @@ class interpreter {
   void add_undo(const step<T>& undone, const json& undo, const std::string& id) {
     const bool is_cleanup = undo.value("cleanup", false);
     if (undo.contains("handler")) {
+      const std::string actor = undo.value("actor", "ledger");
       const add sent{w_.key() + ' ' + id, undo.at("handler")};
-      is_cleanup ? undone.template cleanup<ledger>("ledger", sent)
-                 : undone.template undo<ledger>("ledger", sent);
+      is_cleanup ? undone.template cleanup<ledger>(actor, sent)
+                 : undone.template undo<ledger>(actor, sent);
     } else {
       std::visit([&](const auto& sent) { is_cleanup ? undone.cleanup(sent) : undone.undo(sent); },
                  request_for(undo, w_.key(), id));
@@ -293,7 +327,10 @@ class interpreter {
   }
 
   started new_step(const json& s, const std::string& kind, const std::string& id) {
-    if (kind == "call") return w_.call<ledger>("ledger", add{w_.key() + ' ' + id, s.at("handler")});
+    if (kind == "call") {
+      const std::string actor = s.value("actor", "ledger");
+      return w_.call<ledger>(actor, add{w_.key() + ' ' + id, s.at("handler")});
+    }
     if (kind == "sleep") return w_.sleep(milliseconds(s.value("ms", 0)));
     if (kind == "signal") return w_.signal<go>();
     if (kind == "child") return w_.child<Job>(w_.key() + '.' + id, input{{id}});
@@ -313,6 +350,7 @@ class interpreter {
 
   /// After its deadline. Returns whether the flow cancels the step and then waits for its outcome.
   bool reads_late(const json& s, const any_step& late) {
+    if (s.contains("throws_timeout")) throw deadline_passed();
     if (!s.contains("give_up")) return false;
     late.cancel();
     record(s, "withdrawn");
@@ -324,20 +362,16 @@ class interpreter {
       const milliseconds deadline(s.value("within_ms", 0));
       if (deadline.count() > 0 && !awaited.get_for(deadline) && !reads_late(s, awaited)) return;
       awaited.get();
-      if constexpr (std::is_same_v<T, go>) note_payload(s.at("id"), awaited.get());
+      if constexpr (std::is_same_v<T, go>) note_payload(id_of(s), awaited.get());
       record(s, "ok");
     };
+    current_link->note(w_.key(), id_of(s), "waits");
     try {
       std::visit(get, one);
     } catch (const std::runtime_error& e) {
       record(s, outcome_of(e));
       throw;
     }
-  }
-
-  static const char* outcome_of(const std::runtime_error& e) {
-    if (typeid(e) == typeid(cancelled) || typeid(e) == typeid(run_cancelled)) return "cancelled";
-    return dynamic_cast<const step_uncertain*>(&e) != nullptr ? "uncertain" : "failed";
   }
 
   workflow& w_;
@@ -366,20 +400,13 @@ app with_types(app& made) {
   return made.workflows<job<Version>>();
 }
 
-cancellation_rule rule_named(const json& name) {
-  if (name == "strict") return cancellation_rule::strict;
-  return name == "stop" ? cancellation_rule::stop : cancellation_rule::interrupt;
-}
-
 }  // namespace
 
 app app_of(const json& program, std::uint32_t version, stage_link& link) {
   current_program = &program;
   current_link = &link;
   const milliseconds retention(program.at("lifetimes_ms").at(version - 1).get<std::int64_t>());
-  app made("generated", {.version = version,
-                         .workflow_retention = retention,
-                         .cancellation = rule_named(program.at("cancellation"))});
+  app made("generated", {.version = version, .workflow_retention = retention});
   made.shards(program.at("shards"));
   add_effects<0, 1, 2, 3>(made, program.at("option_sets"));
   return version == 1 ? with_types<version_1>(made) : with_types<version_2>(made);

@@ -22,16 +22,24 @@ struct stage_link {
     return json::parse(line);
   }
 
+  void write(const std::string& kind, json members) const {
+    members["kind"] = kind;
+    members["time"] = clock();
+    std::cout << members << '\n';
+  }
+
   json ask(const std::string& kind, json members = json::object()) {
-    members.update({{"kind", kind}, {"time", clock()}});
-    std::cout << members << '\n' << std::flush;
+    write(kind, std::move(members));
+    std::cout << std::flush;
     return read();
   }
 
-  /// Leaves out what a replay or another replica repeats.
-  void note(const std::string& run, const json& step, const char* what, const json& value = {}) {
-    json members{{"run", run}, {"step", step}, {"what", what}, {"value", value}};
-    if (noted.insert(members.dump()).second) ask("note", std::move(members));
+  /// Leaves out what a replay or another replica repeats. A note gets no reply.
+  void note(const std::string& run, const std::string& step, const char* what,
+            const json& value = {}) {
+    const auto text = run + '\n' + step + '\n' + what + (value.is_null() ? "" : value.dump());
+    if (!noted.insert(text).second) return;
+    write("note", {{"run", run}, {"step", step}, {"what", what}, {"value", value}});
   }
 
   std::function<std::int64_t()> clock = [] { return 0; };

@@ -30,10 +30,11 @@ json result_of(const error& failure) {
 
 class stage final : public durable::simulation_hooks {
  public:
-  stage(const json& program, std::uint64_t seed)
+  stage(const json& program, std::uint64_t seed, int nodes = 3)
       : second_(app_of(program, 2, link_)),
         schema_(second_.definition().value()->schema),
-        sim_(app_of(program, 1, link_), {.seed = seed, .repeats = false, .hooks = this}) {
+        sim_(app_of(program, 1, link_),
+             {.nodes = nodes, .seed = seed, .repeats = false, .hooks = this}) {
     link_.clock = [this] { return sim_.now().time_since_epoch().count(); };
   }
 
@@ -49,6 +50,18 @@ class stage final : public durable::simulation_hooks {
       link_.ask("error", {{"text", e.what()}});
     }
     return link_.ask("verdict");
+  }
+
+  /// Runs one task, without a plan. Returns the simulation's failure, if it has one.
+  std::string follow_script() {
+    link_.ask("begin");
+    try {
+      sim_.run_for(slice);
+      run_task("script");
+    } catch (const testing::failure& e) {
+      return e.what();
+    }
+    return {};
   }
 
   void committed(durable::committed_entry /*entry*/) override { idle_ = {}; }
@@ -90,7 +103,7 @@ class stage final : public durable::simulation_hooks {
   void pass(milliseconds time) {
     for (const auto end = sim_.now() + time; sim_.now() < end;) {
       idle_ += idle_ + slice;
-      sim_.run_for(slice);
+      sim_.run_for(std::min<milliseconds>(slice, end - sim_.now()));
       if (is_busy()) idle_ = {};
       if (const auto jump = std::min(idle_, end - sim_.now()); jump > slice) {
         sim_.cluster().skip(jump);
@@ -137,7 +150,11 @@ class stage final : public durable::simulation_hooks {
   void perform(const json& action, const continuation& done) {
     const std::string kind = action.value("route", action.at("do"));
     if (kind == "call") return call(action, done);
-    if (kind == "dead-letters") return list_work(durable::dead_letters_query{}, done);
+    if (kind == "all") return perform_all(action.at("actions"), done);
+    if (kind == "dead-letters") {
+      const auto from = action.at("query").value("from", std::uint64_t{0});
+      return list_work(durable::dead_letters_query{.from = from}, done);
+    }
     if (kind == "effects") return list_work(durable::effects_query{}, done);
     if (kind == "pause" || kind == "resume") {
       return control_type(kind == "pause", action.at("query").value("type", ""), done);
@@ -155,6 +172,18 @@ class stage final : public durable::simulation_hooks {
     if (kind == "wait") pass(milliseconds(action.value("ms", 0)));
     if (kind == "fix") link_.is_fixed = true;
     done({{"value", nullptr}});
+  }
+
+  /// Starts the actions at once. There must be at least one.
+  void perform_all(const json& actions, const continuation& done) {
+    const auto results = std::make_shared<json::array_t>(actions.size());
+    const auto missing = std::make_shared<std::size_t>(actions.size());
+    for (std::size_t i = 0; i < actions.size(); ++i) {
+      perform(actions.at(i), [results, missing, i, done](const json& one) {
+        results->at(i) = one;
+        if (--*missing == 0) done({{"value", *results}});
+      });
+    }
   }
 
   [[nodiscard]] json decoded(const durable::schema_type& type, std::string_view bytes) const {
@@ -182,7 +211,8 @@ class stage final : public durable::simulation_hooks {
     }
     const auto& handler = handlers.at(name);
     const auto conclude = [this, &handler, done](const outcome<durable::encoded_reading>& r) {
-      done(r ? json{{"value", decoded(handler.result, r->value)}} : result_of(r.error()));
+      if (!r) return done(result_of(r.error()));
+      done({{"value", handler.is_query ? decoded(handler.result, r->value) : json()}});
     };
     if (handler.is_query) return sim_.app_client()->query(to, sent, {}, conclude);
     sim_.app_client()->call(to, sent, {}, conclude);
@@ -234,16 +264,17 @@ class stage final : public durable::simulation_hooks {
         .propose(shared_bytes(durable::encode(command)), {}, conclude);
   }
 
-  /// Asks one shard after the other.
+  /// Asks one shard after the other. The result's `next` is that of the last shard.
   void list_work(const durable::shard_query& query, const continuation& done, int shard = 0,
                  const json::array_t& earlier = {}) {
-    if (shard == sim_.shards()) return done({{"value", {{"items", earlier}}}});
     const auto proceed = [=, this](const result& r) {
       if (!r) return done(result_of(r.error()));
       auto all = earlier;
       const auto page = durable::decode_reply<durable::work_reply>(r->data.view());
       for (const auto& one : page.value().items) all.push_back(describe(one));
-      list_work(query, done, shard + 1, all);
+      if (shard + 1 < sim_.shards()) return list_work(query, done, shard + 1, all);
+      const json next = page.value().has_more ? json(page.value().next) : json();
+      done({{"value", {{"items", all}, {"next", next}}}});
     };
     sim_.shard_group(shard).query(shared_bytes(durable::encode(query)), {}, proceed);
   }
@@ -292,6 +323,7 @@ std::unique_ptr<explorer::trial_result> run_trial(const json& job, explorer::tri
 
 /// Returns the explorer's report, if it has one.
 std::string explore(const json& job) {
+  if (job.contains("is_script")) return stage(job.at("program"), 1, 1).follow_script();
   const testing::explore_options options{.seeds = 1,
                                          .first_seed = job.at("program").value("seed", 0U),
                                          .actions = job.at("actions"),

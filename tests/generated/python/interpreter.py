@@ -23,13 +23,24 @@ class Declined(Exception):
     """Only the option `rejects` makes it final."""
 
 
-OUTCOMES = {troupe.RunCancelled: "cancelled", troupe.Cancelled: "cancelled",
+OUTCOMES = {troupe.RunCancelled: "cancelled", troupe.StepTimeout: "timeout",
             troupe.StepUncertain: "uncertain", troupe.StepFailed: "failed", Declined: "failed"}
 
 
-async def request(run: str, step: str, declines: bool = False, key: str = "",
-                  undone_key: str = "") -> str:
-    served = link.ask("attempt", run=run, step=step, key=key, undone_key=undone_key)
+def outcome_of(error: Exception) -> str:
+    return next((name for kind, name in OUTCOMES.items() if isinstance(error, kind)), "bug")
+
+
+def ask_service(message: str) -> None:
+    """The mock service decides how the handler ends, and keeps its ledger."""
+    reply = link.ask("handle", message=message)
+    if reply != "ok":
+        raise (troupe.Reject if reply == "reject" else ConnectionError)(reply)
+
+
+async def request(run: str, step: str, declines: bool = False) -> str:
+    attempt = troupe.attempt()
+    served = link.ask("attempt", run=run, step=step, key=attempt.key, undone_key=attempt.undone_key)
     response = asyncio.ensure_future(asyncio.sleep(served["ms"] / 1000))
     while not response.done():  # Like a blocking call, it cannot be cancelled.
         with contextlib.suppress(asyncio.CancelledError):
@@ -39,11 +50,6 @@ async def request(run: str, step: str, declines: bool = False, key: str = "",
     if served["reply"] in ("error", "lost"):
         raise ConnectionError("no response")
     return object() if served["reply"] == "unstorable" else step
-
-
-async def keyed_request(run: str, step: str, declines: bool = False) -> str:
-    attempt = troupe.attempt()
-    return await request(run, step, declines, attempt.key, attempt.undone_key)
 
 
 def options_of(effect: dict) -> dict:
@@ -57,9 +63,10 @@ class Version:
 
     def __init__(self, program: dict, version: int) -> None:
         lifetime = program["lifetimes_ms"][version - 1] * MS
+        # Only 0.6.0 needs the rule, when the enumerator is tried on it.
         app = troupe.App("generated", version=version, shards=program["shards"],
-                         workflow_retention=lifetime, cancellation=program["cancellation"])
-        retries = program["retries_exceptions"]
+                         workflow_retention=lifetime, cancellation="strict")
+        retries = {"retry_exceptions": True} if program["retries_exceptions"] else {}
         Flow = make_dataclass("Route" if version == 2 and program["renames"] else "Flow",
                               [("name", str)])
 
@@ -100,9 +107,10 @@ class Version:
 
                 @troupe.api
                 def add(self, c: troupe.Context, id: str, handler: str) -> None:
+                    if handler == "ask":
+                        return ask_service(id)
                     if handler == "later":
-                        return c.set_timer(id, program["timer_ms"] * MS, ItemList.add, id,
-                                           "flaky" if retries else "ok")
+                        return c.set_timer(id, program["timer_ms"] * MS, ItemList.add, id, "flaky")
                     link.note("", id, "handled", link.is_fixed)
                     row = (len(self.removed) + len(self.items)) % ROWS
                     if stored := self.checked_rows(c.key)[row]:
@@ -137,13 +145,15 @@ class Version:
 
         self.app, self.signal, self.limit = app, Go, program["limit"]
         self.period = program["period_ms"] * MS or None
-        self.request, self.flow = keyed_request, Flow
-        app.actor(name="cart", expiry=lifetime, retry_exceptions=retries)(list_type())
-        self.ledger = app.actor(name="ledger", retry_exceptions=retries)(list_type())
+        self.flow = Flow
+        app.actor(name="cart", expiry=lifetime, **retries)(list_type())
+        self.ledger = app.actor(name="ledger", **retries)(list_type())
         if version == 1 and program["removes_type"]:
             app.actor(name="spare")(list_type())
-        self.job = app.workflow(name="job", signals=[Go], progress=str)(
-            second if version == 2 else first)
+        function = second if version == 2 else first
+        self.jobs = {name: app.workflow(name=name, signals=[Go], progress=str)(function)
+                     for name in ["job", *program.get("further_types", [])]}
+        self.job = self.jobs["job"]
 
     async def start_and_signal(self, client: troupe.AsyncClient, action: dict) -> bool | None:
         given = action["input"] | {"flow": self.flow(**action["input"]["flow"])}
@@ -163,7 +173,11 @@ class Run:
         link.note(self.w.key, s["id"], outcome)
 
     async def flow(self, statements: list[dict]) -> list[str]:
-        await self.block(statements)
+        try:
+            await self.block(statements)
+        except Exception as error:
+            link.note(self.w.key, "", "throws", outcome_of(error))
+            raise
         link.note(self.w.key, "", "returns", self.trace)
         return self.trace
 
@@ -174,22 +188,29 @@ class Run:
     async def statement(self, s: dict) -> None:
         w = self.w
         match s["do"]:
-            case "try" if "blanket" in s:
-                with contextlib.suppress(Exception):
-                    await self.block(s["body"])
             case "try":
                 try:
                     await self.block(s["body"])
-                except (troupe.StepFailed, troupe.StepUncertain, Declined):
+                except Exception as error:
+                    if outcome_of(error) not in ("failed", "uncertain") and "blanket" not in s:
+                        raise
+                    link.note(w.key, s["id"], "catches", outcome_of(error))
                     await self.block(s["catch"])
                     if s["rethrow"]:
                         raise
             case "parallel":
                 ends = await asyncio.gather(*map(self.statement, s["body"]), return_exceptions=True)
-                for error in [] if "blanket" in s else filter(None, ends):
+                for error in filter(None, ends):
                     raise error
+            case "in order":
+                for each, step in zip(s["body"], [self.start(each) for each in s["body"]]):
+                    await self.wait(each, step)
+            case "gather":
+                await asyncio.gather(*self.start_awaited(s["body"]))
+                for each in s["body"]:
+                    self.record(each, "ok")
             case "race":
-                steps = [self.start(each) for each in s["body"]]
+                steps = self.start_awaited(s["body"])
                 winner = await self.race(s, steps)
                 await self.wait(s["body"][winner], steps[winner])
             case "progress":
@@ -222,7 +243,7 @@ class Run:
         run = self.w.key
 
         async def tool() -> str:
-            return await keyed_request(run, s["id"], "rejects" in s)
+            return await request(run, s["id"], "rejects" in s)
 
         async def observe(step):
             self.record(s, "started")
@@ -240,8 +261,6 @@ class Run:
         if s.get("named"):
             try:
                 name, value = await self.w.race(**{str(at): each for at, each in enumerate(steps)})
-            except troupe.Cancelled:
-                raise
             except (troupe.StepFailed, troupe.StepUncertain, Declined):
                 pass
             else:
@@ -249,21 +268,29 @@ class Run:
                 return int(name)
         return steps.index(await self.w.race(*steps))
 
+    def start_awaited(self, statements: list[dict]) -> list[troupe.Step]:
+        steps = [self.start(each) for each in statements]
+        for each in statements:
+            link.note(self.w.key, each["id"], "waits")
+        return steps
+
     def start(self, s: dict) -> troupe.Step | None:
         w, code, name = self.w, self.code, s["id"]
         match s["do"]:
             case "effect":
                 step = w.options(limit=self.limit_of(s), rejects=[Declined], **options_of(s)).step(
-                    name, code.request, w.key, name, declines="rejects" in s)
+                    name, request, w.key, name, declines="rejects" in s)
             case "call" | "send":
                 post = w.call if s["do"] == "call" else w.send
-                step = post(code.ledger, "ledger", code.ledger.add, f"{w.key} {name}", s["handler"])
+                step = post(code.ledger, s.get("actor", "ledger"), code.ledger.add,
+                            f"{w.key} {name}", s["handler"])
             case "sleep":
                 step = w.sleep(s["ms"] * MS)
             case "signal":
                 step = w.signal(code.signal)
             case "child":
-                step = w.child(code.job, f"{w.key}.{name}", code.flow(name))
+                step = w.child(code.jobs[s.get("type", "job")], f"{w.key}.{name}",
+                               code.flow(name))
             case "query":
                 step = w.call(code.ledger, "ledger", code.ledger.show)
             case "signal run":
@@ -281,10 +308,11 @@ class Run:
         code, run = self.code, self.w.key
         register = step.cleanup if undo["cleanup"] else step.undo
         if "handler" in undo:
-            register(code.ledger, "ledger", code.ledger.add, f"{run} {name}", undo["handler"])
+            register(code.ledger, undo.get("actor", "ledger"), code.ledger.add, f"{run} {name}",
+                     undo["handler"])
         else:
             step.undo_options(**options_of(undo))
-            register(code.request, run, step=name)
+            register(request, run, step=name)
 
     async def give_up(self, s: dict, step: troupe.FunctionStep) -> None:
         step.cancel()
@@ -293,14 +321,18 @@ class Run:
             await self.wait({"id": s["id"], "do": "effect"}, step)
 
     async def wait(self, s: dict, step: troupe.Step) -> object:
+        link.note(self.w.key, s["id"], "waits")
         try:
             value = await (step.within(s["within_ms"] * MS) if "within_ms" in s else step)
         except troupe.StepTimeout:
+            if "throws_timeout" in s:
+                self.record(s, "timeout")
+                raise
             if "give_up" in s:
                 await self.give_up(s, step)
             return None
         except tuple(OUTCOMES) as error:
-            self.record(s, next(name for kind, name in OUTCOMES.items() if isinstance(error, kind)))
+            self.record(s, outcome_of(error))
             raise
         assert s["do"] != "effect" or value == s["id"], "a step gives another's result"
         if s["do"] == "signal":

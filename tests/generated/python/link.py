@@ -10,6 +10,14 @@ from typing import Any
 import troupe
 
 
+async def result_of(action: Awaitable) -> dict:
+    try:
+        return {"value": await action}
+    except troupe.Error as error:
+        fields = {name: value for name, value in vars(error).items() if name[0] != "_"}
+        return {"message": fields.pop("message"), "error": fields}
+
+
 class Link:
     lock = threading.Lock()
 
@@ -26,27 +34,27 @@ class Link:
     def end(self, report: str) -> None:
         print(json.dumps({"kind": "end", "time": 0, "report": report}), flush=True)
 
-    def ask(self, kind: str, **members: object) -> Any:
+    def write(self, kind: str, **members: object) -> None:
         # A simulation silences `print` during a replay.
+        sys.stdout.write(json.dumps({"kind": kind, "time": self.clock(), **members}) + "\n")
+
+    def ask(self, kind: str, **members: object) -> Any:
         with self.lock:
-            sys.stdout.write(json.dumps({"kind": kind, "time": self.clock(), **members}) + "\n")
+            self.write(kind, **members)
             sys.stdout.flush()
             return self.read()
 
     def note(self, run: str, step: str, what: str, value: object = None) -> None:
-        """Leaves out what a replay repeats."""
+        """Leaves out what a replay repeats. A note gets no reply."""
         if (text := repr((run, step, what, value))) not in self.noted:
             self.noted.add(text)
-            self.ask("note", run=run, step=step, what=what, value=value)
+            with self.lock:
+                self.write("note", run=run, step=step, what=what, value=value)
 
     async def run_task(self, task: str, perform: Callable[[dict], Awaitable]) -> None:
         result = None
         while action := self.ask("next", task=task, result=result):
-            try:
-                result = {"value": await perform(action)}
-            except troupe.Error as error:
-                fields = {name: value for name, value in vars(error).items() if name[0] != "_"}
-                result = {"message": fields.pop("message"), "error": fields}
+            result = await result_of(perform(action))
 
 
 link = Link()

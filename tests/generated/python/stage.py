@@ -3,16 +3,18 @@
 The explorer has no operator or proxy, so this file uses private members for them.
 """
 
+import asyncio
 import json
+import logging
 import os
 from datetime import timedelta
 from urllib.parse import urlencode
 
 import troupe
-from troupe.testing import Failure, Trial, explore
+from troupe.testing import Failure, Simulation, Trial, explore
 
 from interpreter import Version
-from link import link
+from link import link, result_of
 
 TIMEOUT = timedelta(seconds=10)
 
@@ -36,6 +38,13 @@ class Stage:
 
         return Desk
 
+    def explore(self) -> None:
+        job = self.job
+        os.environ["TROUPE_PLAN"] = job["plan"]
+        explore("generated", self.apps[1], self.test, seeds=1, first_seed=self.program["seed"],
+                actions=job["actions"], directory=job["directory"], horizon=timedelta(hours=1),
+                allow_dead_letters=True, allow_stuck_workflows=True)
+
     def test(self, t: Trial) -> None:
         self.t, world = t, t._world
         self.version = 1
@@ -54,6 +63,13 @@ class Stage:
             link.ask("error", text=repr(error))
             raise
         t.check("the rules", not link.ask("verdict"))
+
+    def follow_script(self) -> None:
+        with Simulation(self.apps[1], nodes=1, check_replays=False) as self.t:
+            world = self.t._world
+            self.forward = world.request
+            link.begin(lambda: world.time_ms)
+            world.block_on(link.run_task("script", self.perform))
 
     def on_event(self, event: dict) -> None:
         if event["kind"] in ("kill_worker", "pause_worker"):
@@ -96,6 +112,8 @@ class Stage:
 
     async def perform(self, action: dict) -> object:
         match action["do"]:
+            case "all":
+                return await asyncio.gather(*map(result_of, map(self.perform, action["actions"])))
             case "call" if "input" in action:
                 code = self.codes[2 if "extra" in action["body"] else 1]
                 return await code.start_and_signal(self.t.async_client, action)
@@ -124,13 +142,16 @@ class Stage:
                 link.is_fixed = True
 
 
+logging.getLogger("troupe").disabled = True  # The failing attempts would fill the log.
+stage = None
 while job := link.read():
-    stage = Stage(job)
-    os.environ["TROUPE_PLAN"] = job["plan"]
+    types = job["program"].get("further_types")
+    if stage and types and types == stage.program["further_types"]:  # Defining them is slow.
+        stage.program["flows"] = job["program"]["flows"]
+    else:
+        stage = Stage(job)
     try:
-        explore("generated", stage.apps[1], stage.test, seeds=1, first_seed=job["program"]["seed"],
-                actions=job["actions"], directory=job["directory"], horizon=timedelta(hours=1),
-                allow_dead_letters=True, allow_stuck_workflows=True)
+        stage.follow_script() if "is_script" in job else stage.explore()
         link.end("")
     except Failure as failure:
         link.end(str(failure))

@@ -6,12 +6,13 @@ import * as z from "../../../sdk/typescript/node_modules/zod/index.js";
 import * as link from "./link.mjs";
 
 /** Only the option `rejects` makes it final. */
-export class Declined extends Error {}
+class Declined extends Error {}
 
 const isCaught = (error) =>
   [troupe.StepFailed, troupe.StepUncertain, Declined].some((type) => error instanceof type);
-const OUTCOMES = [[troupe.RunCancelled, "cancelled"], [troupe.Cancelled, "cancelled"],
+const OUTCOMES = [[troupe.RunCancelled, "cancelled"], [troupe.StepTimeout, "timeout"],
   [troupe.StepUncertain, "uncertain"], [troupe.StepFailed, "failed"], [Declined, "failed"]];
+const outcomeOf = (error) => OUTCOMES.find(([type]) => error instanceof type)?.[1] ?? "bug";
 /** An input's struct, before and after it is renamed. */
 const FLOWS = ["flow", "route"].map((id) => z.object({ name: z.string() }).meta({ id }));
 const ROWS = 3;
@@ -21,7 +22,8 @@ const OPTIONS = {
 };
 
 /** Like a blocking call, it ignores its abort signal. */
-export async function request(run, step, declines = false, { key = "", undoneKey } = {}) {
+async function request(run, step, declines = false) {
+  const { key, undoneKey } = troupe.attempt();
   const { reply, ms } = link.ask("attempt", { run, step, key, undone_key: undoneKey });
   await link.sleep(ms);
   if (reply === "reject") throw new (declines ? Declined : troupe.Reject)("the service rejects it");
@@ -29,11 +31,15 @@ export async function request(run, step, declines = false, { key = "", undoneKey
   return reply === "unstorable" ? request : step;
 }
 
-const keyedRequest = (run, step, declines) => request(run, step, declines, troupe.attempt());
-
 function optionsOf({ options = {} }) {
   const named = Object.entries(options).map(([name, value]) => [OPTIONS[name], value]);
   return { atMostOnce: false, ...Object.fromEntries(named) };
+}
+
+/** The mock service decides how the handler ends, and keeps its ledger. */
+function askService(message) {
+  const reply = link.ask("handle", { message });
+  if (reply !== "ok") throw new (reply === "reject" ? troupe.Reject : Error)(reply);
 }
 
 /** The rows repeat the IDs in the fields, which no worker caches. */
@@ -50,7 +56,7 @@ async function checkedRows({ key, state, tables }) {
 /** The app and its types. Version 2 adds the field `extra` to items, signals and inputs. */
 export function versionOf(program, version) {
   const lifetimeMs = program.lifetimes_ms[version - 1];
-  const retryExceptions = program.retries_exceptions;
+  const retries = program.retries_exceptions ? { retryExceptions: true } : {};
   const text = z.string().default("");
   const payload = z.object({ id: text, ...version === 2 && { extra: text } });
   const items = z.array(payload.extend({ version: z.int() }));
@@ -63,9 +69,9 @@ export function versionOf(program, version) {
   };
   const handlers = {
     async add(c, { id, handler }) {
+      if (handler === "ask") return askService(id);
       if (handler === "later") {
-        const message = { id, handler: retryExceptions ? "flaky" : "ok" };
-        return c.setTimer(id, { afterMs: program.timer_ms }, "add", message);
+        return c.setTimer(id, { afterMs: program.timer_ms }, "add", { id, handler: "flaky" });
       }
       link.note("", id, "handled", link.isFixed);
       const { items, removed } = c.state;
@@ -84,46 +90,48 @@ export function versionOf(program, version) {
   const code = {
     version,
     limit: { name: "service", max: program.limit, perMs: program.period_ms || undefined },
-    request: keyedRequest,
     app: new troupe.App("generated", {
       version, shards: program.shards, workflowRetentionMs: lifetimeMs,
-      cancellation: program.cancellation,
+      cancellation: "strict", // Only 0.6.0 needs it, when the enumerator is tried on that.
     }),
     cart: troupe.actor("cart", { ...list, expiryMs: lifetimeMs }),
     ledger: troupe.actor("ledger", list),
     spare: troupe.actor("spare", list),
-    job: troupe.workflow("job", {
-      input: payload.extend({ flow: FLOWS[version === 2 && program.renames ? 1 : 0] }),
-      signals: { go: payload },
-      result: z.array(z.string()),
-      progress: z.string(),
-    }),
   };
-  for (const type of [code.cart, code.ledger]) code.app.actor(type, handlers, { retryExceptions });
+  const job = {
+    input: payload.extend({ flow: FLOWS[version === 2 && program.renames ? 1 : 0] }),
+    signals: { go: payload },
+    result: z.array(z.string()),
+    progress: z.string(),
+  };
+  for (const type of [code.cart, code.ledger]) code.app.actor(type, handlers, retries);
   if (version === 1 && program.removes_type) code.app.actor(code.spare, handlers);
-  code.app.workflow(code.job, async (w, { flow, id, extra = "" }) => {
-    if (id) link.note(w.key, "input", "receives", { id, extra });
-    return await interpret(code, w, program.flows[flow.name]);
-  });
+  for (const name of ["job", ...program.further_types ?? []]) {
+    code[name] = troupe.workflow(name, job);
+    code.app.workflow(code[name], async (w, { flow, id, extra = "" }) => {
+      if (id) link.note(w.key, "input", "receives", { id, extra });
+      return await interpret(code, w, program.flows[flow.name]);
+    });
+  }
   return code;
 }
 
-export async function interpret(code, w, flow) {
+async function interpret(code, w, flow) {
   const trace = [];
   const message = (s) =>
-    [code.ledger, "ledger", "add", { id: `${w.key} ${s.id}`, handler: s.handler }];
+    [code.ledger, s.actor ?? "ledger", "add", { id: `${w.key} ${s.id}`, handler: s.handler }];
   const steps = {
     effect(s) {
       const options =
         { ...optionsOf(s), ...s.limited && { limit: { ...code.limit, key: s.limit_key } } };
       return w.options({ ...options, rejects: [Declined] })
-        .step(s.id, code.request, w.key, s.id, "rejects" in s);
+        .step(s.id, request, w.key, s.id, "rejects" in s);
     },
     call: (s) => w.call(...message(s)),
     send: (s) => w.send(...message(s)),
     sleep: (s) => w.sleep(s.ms),
     signal: () => w.signal("go"),
-    child: (s) => w.child(code.job, `${w.key}.${s.id}`, { flow: { name: s.id } }),
+    child: (s) => w.child(code[s.type ?? "job"], `${w.key}.${s.id}`, { flow: { name: s.id } }),
     query: () => w.call(code.ledger, "ledger", "show"),
     "signal run": (s) => w.workflow(code.job, w.key).signal("go", { id: `${w.key} ${s.id}` }),
     "await run": (s) => w.workflow(code.job, s.run ?? `${w.key}.${s.child}`).result(),
@@ -135,16 +143,24 @@ export async function interpret(code, w, flow) {
         await block(s.body);
       } catch (error) {
         if (!isCaught(error) && !s.blanket) throw error;
+        link.note(w.key, s.id, "catches", outcomeOf(error));
         await block(s.catch);
         if (s.rethrow) throw error;
       }
     },
     async parallel(s) {
       const failed = (await Promise.allSettled(s.body.map(statement))).find((end) => end.reason);
-      if (failed && !s.blanket) throw failed.reason;
+      if (failed) throw failed.reason;
+    },
+    async "in order"(s) {
+      for (const [at, step] of s.body.map(start).entries()) await wait(s.body[at], step);
+    },
+    async gather(s) {
+      await Promise.all(startAwaited(s.body));
+      for (const each of s.body) record(each, "ok");
     },
     async race(s) {
-      const rivals = s.body.map(start);
+      const rivals = startAwaited(s.body);
       const winner = await (s.named ? namedRace(rivals) : w.race(rivals));
       await wait(s.body[winner], rivals[winner]);
     },
@@ -190,7 +206,7 @@ export async function interpret(code, w, flow) {
       assert.deepEqual(value, await rivals[name]);
       return name;
     } catch (error) {
-      if (!isCaught(error) || error instanceof troupe.Cancelled) throw error;
+      if (!isCaught(error)) throw error;
       return await w.race(rivals);
     }
   }
@@ -198,7 +214,7 @@ export async function interpret(code, w, flow) {
   function addUndo(step, undo, id) {
     const method = undo.cleanup ? "cleanup" : "undo";
     if (undo.handler) step[method](...message({ ...undo, id }));
-    else step.undoOptions(optionsOf(undo))[method](code.request, w.key, id);
+    else step.undoOptions(optionsOf(undo))[method](request, w.key, id);
   }
 
   function start(s) {
@@ -208,27 +224,39 @@ export async function interpret(code, w, flow) {
     return step;
   }
 
+  function startAwaited(statements) {
+    const started = statements.map(start);
+    for (const { id } of statements) link.note(w.key, id, "waits");
+    return started;
+  }
+
   async function wait(s, step) {
+    link.note(w.key, s.id, "waits");
     try {
-      let value = await (s.within_ms ? step.within(s.within_ms) : step);
-      if (s.within_ms && value === undefined) {
-        if (!s.give_up) return;
-        step.cancel();
-        record(s, "withdrawn");
-        if (s.give_up !== "read") return;
-        value = await step;
-      }
+      const value = await (s.within_ms ? step.within(s.within_ms) : step);
       if (s.do === "effect") assert.equal(value, s.id);
       if (s.do === "signal") link.note(w.key, s.id, "receives", { extra: "", ...value });
       record(s, "ok");
     } catch (error) {
-      const outcome = OUTCOMES.find(([type]) => error instanceof type);
-      if (outcome) record(s, outcome[1]);
+      const outcome = outcomeOf(error);
+      if (outcome === "timeout" && !s.throws_timeout) return s.give_up && await giveUp(s, step);
+      if (outcome !== "bug") record(s, outcome);
       throw error;
     }
   }
 
-  await block(flow);
+  async function giveUp(s, step) {
+    step.cancel();
+    record(s, "withdrawn");
+    if (s.give_up === "read") await wait({ id: s.id, do: "effect" }, step);
+  }
+
+  try {
+    await block(flow);
+  } catch (error) {
+    link.note(w.key, "", "throws", outcomeOf(error));
+    throw error;
+  }
   link.note(w.key, "", "returns", trace);
   return trace;
 }

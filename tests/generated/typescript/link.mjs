@@ -37,9 +37,9 @@ export function ask(kind, members) {
   return read();
 }
 
-/** Leaves out what a replay repeats. */
+/** Leaves out what a replay repeats. A note gets no reply. */
 export function note(run, step, what, value = null) {
   const text = JSON.stringify([run, step, what, value]);
-  if (!noted.has(text)) ask("note", { run, step, what, value });
+  if (!noted.has(text)) write("note", { run, step, what, value });
   noted.add(text);
 }

@@ -3,7 +3,7 @@
 // The explorer has no operator or proxy, so this file uses internal members for them.
 
 import { actor, TroupeError } from "../../../sdk/typescript/build/lib/index.js";
-import { explore } from "../../../sdk/typescript/build/lib/testing/index.js";
+import { explore, Simulation } from "../../../sdk/typescript/build/lib/testing/index.js";
 import * as z from "../../../sdk/typescript/node_modules/zod/index.js";
 import { versionOf } from "./interpreter.mjs";
 import * as link from "./link.mjs";
@@ -17,6 +17,22 @@ class Stage {
     this.codes = program.versions.map((n) => versionOf(program, n));
     const order = (c, { command }) => this.order(c.idempotencyKey, command, c.key);
     for (const { app } of this.codes) app.actor(Desk, { order });
+  }
+
+  explore({ plan, actions, directory }) {
+    process.env.TROUPE_PLAN = plan;
+    return explore("generated", this.codes[0].app, (t) => this.test(t), {
+      seeds: 1, firstSeed: this.program.seed, actions, directory,
+      horizonMs: 3_600_000, allowDeadLetters: true, allowStuckWorkflows: true,
+    });
+  }
+
+  async followScript() {
+    const sim = await Simulation.start(this.codes[0].app, { nodes: 1 });
+    const { world } = sim;
+    Object.assign(this, { sim, world, forward: world.request.bind(world) });
+    link.begin(() => world.timeMs, (ms) => sim.sleep(ms));
+    await this.runTask("script").finally(() => sim.close());
   }
 
   async test(t) {
@@ -68,16 +84,24 @@ class Stage {
 
   async runTask(task) {
     for (let action, result = null; (action = link.ask("next", { task, result }));) {
-      try {
-        result = { value: await this[action.do](action) ?? null };
-      } catch (error) {
-        if (!(error instanceof TroupeError)) throw error;
-        result = { error: { ...error }, message: error.message };
-      }
+      result = await this.resultOf(action);
+    }
+  }
+
+  async resultOf(action) {
+    try {
+      return { value: await this[action.do](action) ?? null };
+    } catch (error) {
+      if (!(error instanceof TroupeError)) throw error;
+      return { error: { ...error }, message: error.message };
     }
   }
 
   // The actions.
+
+  all({ actions }) {
+    return Promise.all(actions.map((each) => this.resultOf(each)));
+  }
 
   call({ type, key, name, body, page, input, reuse }) {
     if (page) this.pages.set(body.id, page);
@@ -120,12 +144,12 @@ class Stage {
   }
 }
 
-for (let job; (job = link.read());) {
-  const stage = new Stage(job);
-  process.env.TROUPE_PLAN = job.plan;
-  const report = await explore("generated", stage.codes[0].app, (t) => stage.test(t), {
-    seeds: 1, firstSeed: job.program.seed, actions: job.actions, directory: job.directory,
-    horizonMs: 3_600_000, allowDeadLetters: true, allowStuckWorkflows: true,
-  }).then(() => "", (error) => error.message);
+for (let job, stage; (job = link.read());) {
+  const { further_types: types, flows } = job.program;
+  // Defining the types is slow.
+  if (types && types.length === stage?.program.further_types.length) stage.program.flows = flows;
+  else stage = new Stage(job);
+  const report = await (job.is_script ? stage.followScript() : stage.explore(job))
+    .then(() => "", (error) => error.message);
   link.write("end", { report });
 }
