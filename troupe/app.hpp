@@ -99,8 +99,8 @@ class app {
     return *this;
   }
 
-  /// Sends the actor this message once, when the first version with this start becomes active. Use
-  /// it to set the first timer of a recurring job.
+  /// Sends the actor this message whenever a version becomes active, so its handler must be safe to
+  /// repeat. Use it to set the first timer of a recurring job.
   template <class Actor, class Message>
   app& start(const std::string& key, const Message& message) {
     static_assert(durable::accepts<Actor, Message>,
