@@ -66,7 +66,7 @@ export function isThenable(value: unknown): value is PromiseLike<unknown> {
 }
 
 /** By default only a caller that waits gets the error, because it can repeat its request. */
-function isRetried({ kind, async: isAsync }: Item, retryExceptions: boolean | undefined): boolean {
+export function isRetried({ kind, async: isAsync }: Item, retryExceptions?: boolean): boolean {
   if (kind === "query") return false;
   return retryExceptions ?? (kind === "call" ? isAsync === true : kind !== "request");
 }

@@ -5,6 +5,7 @@ import { test, type TestContext } from "node:test";
 import { actor, App, Reject, workflow } from "troupe";
 import { Simulation } from "troupe/testing";
 import * as z from "zod";
+import { useEarlierRule } from "./earlier-rule.js";
 
 const Order = actor("Order", {
   event: z.string(),
@@ -77,7 +78,8 @@ function fail(): void {
   throw new Error("planted");
 }
 
-test("an end user gets rejections, but no exception", async (t) => {
+async function checkErrors(t: TestContext, isStored: boolean): Promise<void> {
+  if (isStored) useEarlierRule(t, "stop", Errand);
   const app = new App("faulty");
   const sim = await Simulation.start(app.actor(Cart, { pay: fail })
     .workflow(Errand, async (w, { way }) => {
@@ -102,9 +104,10 @@ test("an end user gets rejections, but no exception", async (t) => {
   await assert.rejects(ann.ref(Cart, "a").call("pay"), (error: Error) =>
     error.message.includes("the handler failed") && !error.message.includes("planted"));
 
+  const stuck = "the run is stuck;";
   for (const [way, start] of [
-    ["stuck", "the run is stuck;"], ["rejected", "sold out"], ["thrown", "the handler threw;"],
-    ["uncertain", "step 1 (effect save) has an unknown outcome;"],
+    ["stuck", stuck], ["rejected", "sold out"], ["thrown", isStored ? "the handler threw;" : stuck],
+    ["uncertain", isStored ? "step 1 (effect save) has an unknown outcome;" : stuck],
   ] as const) {
     const [run, shown] = [sim.client.workflow(Errand, way), ann.workflow(Errand, way)];
     await run.start({ way });
@@ -114,4 +117,7 @@ test("an end user gets rejections, but no exception", async (t) => {
     assert.doesNotMatch(error, /planted|end-users/);
     assert.equal((await run.status()).error.includes("planted"), way !== "rejected");
   }
-});
+}
+
+test("an end user gets rejections, but no exception", (t) => checkErrors(t, false));
+test("an end user gets no exception that has failed a stored run", (t) => checkErrors(t, true));

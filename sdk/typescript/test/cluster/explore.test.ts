@@ -97,13 +97,16 @@ test("a step's retries stay on time while a plan waits for another run's sleep",
 
 test("a handler that still throws at the end fails the trial", async () => {
   const Job = actor("Job", { api: { plan: {} }, internal: { work: {} } });
-  const app = new App("jobs").actor(Job, {
-    plan: (c) => c.send(Job, "other", "work"),
-    work: () => Promise.reject(new Error("no route")),
-  });
-  const trial = (t: Trial) => (t.mayCall(Job, ["j"], "plan"), t.run());
-  assert.match(await repeat({ app, trial }, "+0 call Job j plan {}"),
-    /leaves an actor of Job blocked by an exception.*no route/s);
+  const reportAfter = (failures: number) => {
+    const app = new App("jobs").actor(Job, {
+      plan: (c) => c.send(Job, "other", "work"),
+      work: (c) => (c.attempt > failures ? undefined : Promise.reject(new Error("no route"))),
+    });
+    const trial = (t: Trial) => (t.mayCall(Job, ["j"], "plan"), t.run());
+    return repeat({ app, trial }, "+0 call Job j plan {}");
+  };
+  assert.match(await reportAfter(Infinity), /keeps retrying Job\.work.*no route/s);
+  assert.equal(await reportAfter(5), "passed");
 });
 
 test("a mistake in the test ends the exploration", async () => {

@@ -128,7 +128,13 @@ const TROUBLES: Record<string, Body> = {
   "a run that does not exist": (w) => w.workflow(Job, "none").result().catch(ignore),
   "the same in a shield": (w) => w.shielded(() => w.workflow(Job, "none").result().catch(ignore)),
   "an uncaught deadline": (w) => w.signal("go").within(1000),
-  "an undo step on a child": (w) => w.child(Job, "plain", {}).undo(act, "apology"),
+  async "an undo step on a child"(w) {
+    try {
+      await w.child(Job, "plain", {}).undo(act, "apology");
+    } catch {
+      w.log("no apology");
+    }
+  },
 };
 for (const [name, trouble] of Object.entries(TROUBLES)) {
   test(`only a cancellation undoes a run after trouble: ${name}`, async (t) => {
@@ -338,7 +344,7 @@ test("a send whose handler throws is retried, and one that is rejected is kept",
   const { sim, letters } = await start(t, (w) => w.sleep(1), { a: "down", b: "declined" });
   for (const text of "abc") await sim.client.ref(Service, "s").send("act", { text });
   await sim.advance(MINUTE_MS);
-  assert.deepEqual(done, []);
+  await assert.rejects(sim.until(() => done.length > 0), /Service\/s retries Service\.act.*503/);
   faults.delete("a");
   await sim.advance(2 * MINUTE_MS);
   assert.deepEqual([done, (await letters()).length], [["a", "c"], 1]);

@@ -320,7 +320,7 @@ test("live runs", async (t) => {
       await w.step("a", () => 1).undoOptions(noRetry).undo(() => ++attempts > 1 || boom());
       decline();
     });
-    assert.match((await run.settled()).error, /^step 2 \(effect undo a\) has not succeeded/);
+    assert.match((await run.settled()).error, /^step 3 \(effect undo a\) has not succeeded/);
     await run.resume();
     await assert.rejects(run.outcome(), { message: "no" });
     assert.equal(attempts, 2);

@@ -7,7 +7,7 @@ import { locationIn } from "../../worker/location.js";
 import { isAssertion, Nondeterminism, WorkflowMistake } from "../simulation/probe.js";
 import type { SimulationOptions } from "../simulation/simulation.js";
 import { Simulator, SimulatorError } from "../simulation/simulator.js";
-import { Broken, FoundBySimulator, Misuse, Trial } from "./trial.js";
+import { Broken, FoundBySimulator, Misuse, StillThrowing, Trial } from "./trial.js";
 
 export interface ExploreOptions extends Omit<SimulationOptions, "seed"> {
   /** The number of runs. Default: 1,000. */
@@ -22,6 +22,7 @@ export interface ExploreOptions extends Omit<SimulationOptions, "seed"> {
   timerRuns?: number;
   /** The most handlers and attempts in one run. Default: 5,000. */
   handlersMax?: number;
+  /** Also allows a handler that still throws at the end. */
   allowDeadLetters?: boolean;
   allowStuckWorkflows?: boolean;
   /** Receives the file NAME-SEED.plan. Default: the current one. */
@@ -43,6 +44,7 @@ function verdictOf(error: unknown): object {
   if (error instanceof FoundBySimulator) return {};
   if (error instanceof Misuse || error instanceof SimulatorError) return { misuse: detail };
   if (error instanceof Broken) return { what: `breaks ${JSON.stringify(error.check)}`, detail };
+  if (error instanceof StillThrowing) return { what: `keeps retrying ${error.handler}`, detail };
   if (error instanceof Nondeterminism) return { what: "has a workflow that cannot replay", detail };
   if (error instanceof WorkflowMistake) return { what: "has a mistake in a workflow", detail };
   const location = error instanceof Error && locationIn(error.stack);
@@ -87,6 +89,7 @@ export async function explore(
       const { seed } = reply.trial;
       const trial =
         await Trial.start(app, simulator, { seed, nodes, now, logger, ioTimeoutMs, busyMsMax });
+      trial.allowsDeadLetters = options.allowDeadLetters ?? false;
       reply = await simulator.ask<Reply>({ do: "verdict", ...await runTrial(trial, test) });
     }
     if (reply.report !== undefined) throw new Error(reply.report.trimEnd());

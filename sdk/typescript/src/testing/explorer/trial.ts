@@ -33,6 +33,13 @@ export class Broken extends Error {
   }
 }
 
+/** @internal Its work is retried for ever, and so never becomes a dead letter. */
+export class StillThrowing extends Error {
+  constructor(readonly handler: string, detail: string) {
+    super(detail);
+  }
+}
+
 /** @internal A mistake in the test, which no other plan would avoid. */
 export class Misuse extends Error {}
 
@@ -45,6 +52,8 @@ export class Trial {
   declare readonly client: Client;
   /** @internal */
   declare readonly simulation: Simulation;
+  /** @internal */
+  allowsDeadLetters = false;
   readonly #seed: number;
   readonly #calls: { type: string; keys: string[]; name: string; bodies: string[] }[] = [];
   readonly #invariants: { type: Actor; name: string; holds(state: unknown, key: string): unknown }[]
@@ -165,6 +174,9 @@ export class Trial {
     });
     const goal = { what: "the plan", deadline: Infinity };
     await world.wait({ goal, isPlan: true, isMet: () => this.hasRun });
+    for (const [actor, { handler, problem }] of this.allowsDeadLetters ? [] : world.throwing) {
+      this.#fail(new StillThrowing(handler, `${actor}: ${problem}`));
+    }
   }
 
   /**

@@ -5,7 +5,8 @@ import { AsyncResource } from "node:async_hooks";
 import type { Actor } from "../../actor.js";
 import { Reject, Retry } from "../../errors.js";
 import type { ItemContext } from "../../worker/context.js";
-import type { Handler, Implementation } from "../../worker/turn.js";
+import { describe } from "../../worker/location.js";
+import { isRetried, type Handler, type Implementation } from "../../worker/turn.js";
 import type { Program } from "../../worker/worker.js";
 import { never, type Probe } from "../../workflow/code.js";
 import type { UndoAttempt } from "../../workflow/context.js";
@@ -169,7 +170,7 @@ export class WorkerProbe extends Reader implements Probe {
     if (isReplay) return { ...given, workflow: workflow && { ...workflow, probe: this } };
     const wrap = (name: string, handler: Handler): Handler => (c, input) => this.#asActivity(
       `${type.name}.${name} of ${JSON.stringify(c.key)}`,
-      () => this.#handle(type, name, handler, c, input));
+      () => this.#handle(given, name, handler, c, input));
     return {
       ...given,
       handlers: new Map([...handlers].map(([name, handler]) => [name, wrap(name, handler)])),
@@ -189,11 +190,25 @@ export class WorkerProbe extends Reader implements Probe {
     if ("error" in outcome && isAssertion(outcome.error)) this.#process.world.fail(outcome.error);
   }
 
-  #handle(type: Actor, name: string, handler: Handler, c: ItemContext, input: unknown): unknown {
+  #noteThrowing(code: Implementation, name: string, c: ItemContext, outcome: Outcome): void {
+    const { throwing } = this.#process.world;
+    const actor = `${code.type.name}/${c.key}`;
+    if (c.item.kind !== "query") throwing.delete(actor);
+    if (!("error" in outcome) || !isRetried(c.item, code.retryExceptions)) return;
+    const { error } = outcome;
+    if (error instanceof Reject || error instanceof Retry || c.signal.aborted) return;
+    throwing.set(actor, { handler: `${code.type.name}.${name}`, problem: describe(error) });
+  }
+
+  #handle(
+    code: Implementation, name: string, handler: Handler, c: ItemContext, input: unknown,
+  ): unknown {
+    const { type } = code;
     const call = (remark: string): unknown => {
       const note = this.#observer?.handler(type, name, c, input);
       return observing(() => handler(c, input), (outcome) => {
         note?.(outcome, remark);
+        this.#noteThrowing(code, name, c, outcome);
         this.#check(outcome);
       });
     };

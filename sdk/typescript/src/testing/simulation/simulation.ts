@@ -53,6 +53,7 @@ const WORKER_OPTIONS = ["concurrency", "maxBytes", "graceMs", "keepRuns", "types
 const SETTLE_MS = 100;
 const SETTLE_ROUNDS = 10;
 const LEADER_WAIT_MS = 30_000;
+const THROWING_SHOWN = 3;
 const LOG_LINES_MAX = 10_000;
 
 function describeStatus({ phase, error, waiting_for: steps }: Status<unknown>): string {
@@ -380,6 +381,8 @@ export class Simulation {
       status && describeStatus(status),
       !this.workers.some(({ state }) => state === "running") && "No worker is running.",
       this.#downNodes.size > 0 && `These nodes are down: ${[...this.#downNodes].join(", ")}.`,
+      ...[...this.world.throwing].slice(0, THROWING_SHOWN).map(([actor, { handler, problem }]) =>
+        `${actor} retries ${handler}, which throws ${problem}`),
       pending && `Still running: ${pending}.`,
       this.#lastProblem && !isStuck && `The last warning was: ${this.#lastProblem}`,
     ].filter(Boolean).join("\n"));

@@ -81,6 +81,8 @@ export class World {
   chores = 0;
   /** Lines of the timeline that the simulator does not have yet. */
   readonly log: Line[] = [];
+  /** By actor: the handler whose last attempt has thrown and is retried, and its error. */
+  readonly throwing = new Map<string, { handler: string; problem: string }>();
   /** The first error that has ended the simulation. */
   failure: { error: unknown; isThrown: boolean } | undefined;
   readonly test: Process = new Process("test", this);

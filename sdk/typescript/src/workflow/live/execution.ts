@@ -473,20 +473,34 @@ export class Execution {
   }
 
   /** `options` are those of `undoOptions`. */
-  addUndo(
+  addUndo(step: LiveStep, kind: "undo" | "cleanup", args: unknown[], options: EffectOptions): void {
+    let plan: Plan;
+    try {
+      plan = this.#planUndo(step, kind, args, options);
+    } catch (error) {
+      if (!this.hasRules8) throw error;
+      // A function that caught this would go on with a step that nothing undoes.
+      if (this.#mayAct() && !this.#undoInstead()) {
+        this.stick(describe(error, this.run.code.location));
+      }
+      return;
+    }
+    if (!this.#mayAct()) return;
+    if (plan.effect) this.#noteAction(plan.effect, true);
+    if (step.entry) this.#undoing.add(step, plan, kind === "cleanup");
+  }
+
+  #planUndo(
     step: LiveStep, kind: "undo" | "cleanup", [first, ...rest]: unknown[], options: EffectOptions,
-  ): void {
+  ): Plan {
     if (step.isPassive) throw new TypeError(`${step.label} has nothing to undo`);
     if (this.hasRules8 && step.kind === "child" && kind === "undo") {
       throw new TypeError("a child undoes itself; move this undo step into the child");
     }
     const name = `${kind} ${step.plan.effect?.name ?? step.plan.request.name}`;
-    const plan = typeof first !== "function" && typeof rest[0] === "string"
+    return typeof first !== "function" && typeof rest[0] === "string"
       ? planMessage(this.run.code, "call", first as Actor, rest[0], String(rest[1]), rest[2])
       : planStep(name, first, rest, options, this.nextPlace, () => "null");
-    if (!this.#mayAct()) return;
-    if (plan.effect) this.#noteAction(plan.effect, true);
-    if (step.entry) this.#undoing.add(step, plan, kind === "cleanup");
   }
 
   /** With `stops`, adds to them how to stop waiting. */
