@@ -79,6 +79,8 @@ bool live_run::repeat_steps(const std::vector<step_number>& numbers, bool is_ret
   for (const auto number : numbers) {
     const auto& step = journal_.step(number);
     if (!step.is_repeatable(is_retry) || bytes > repeated_bytes_max) continue;
+    // The child cannot continue, and a repeat would erase the result that prevents undoing.
+    if (has_rules_8() && step.has(record_flag::left_work)) continue;
     // An actor has a limit of timers, so a sleep that has failed at the run's own stays failed.
     if (step.request.kind == step_kind::sleep && has_rules_8() && live_.timers >= step_timers_max) {
       continue;

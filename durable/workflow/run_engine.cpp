@@ -399,6 +399,7 @@ std::vector<step_number> run_engine::steps_to_repeat() {
   const bool repeats_rejected = is_retry || is_final_step(steps);
   std::erase_if(steps, [&](auto number) {
     const auto& step = journal_.step(number);
+    if (has_rules_8() && step.has(record_flag::left_work)) return true;
     return !step.is_repeatable(repeats_rejected) || (has_lost && !step.has(record_flag::undo_step));
   });
   if (is_retry && !steps.empty() && backend_.supports(codec::feature::lossless_endings)) {

@@ -254,6 +254,11 @@ TEST_CASE("a run whose child was terminated is stuck before its first undo step"
   run_tree s;
   s.begin("a", {child_step(1, "b")});
   s.operate(actor_action::terminate_run, "b");
+  if (GENERATE(true, false)) {
+    s.play("a", {R"({"kind":"end","phase":"stuck","error":"terminated","steps":[1]})"});
+    CHECK(s.status_of("a").at("waiting_for").empty());
+    s.command("a", "resume");
+  }
   s.play("a", {begins_undoing, stopping_step(2)});
   for (const auto* const command : {"cancel", "resume"}) {
     s.command("a", command);
