@@ -150,7 +150,7 @@ class Actor:
 
 def started(workflow, **params):
     run = Actor(workflow)
-    assert run.call("start", **params) is None
+    assert run.call("start", **params) == {"started": True}
     return run
 
 

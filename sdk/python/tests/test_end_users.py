@@ -209,8 +209,11 @@ def test_an_end_user_gets_a_call_s_error_without_its_exception(troupe_simulation
 @pytest.mark.parametrize("way, phase, start", [
     ("stuck", "stuck", "the run is stuck;"), ("rejected", "failed", "sold out"),
     ("uncertain", "failed", "step 1 (effect save) has an unknown outcome;"),
-    ("thrown", "failed", "the handler threw;")])
-def test_an_end_user_sees_a_run_without_its_exceptions(troupe_simulation, way, phase, start):
+    ("thrown", "failed", "the handler threw;"), ("thrown", "stuck", "the run is stuck;")])
+def test_an_end_user_sees_a_run_without_its_exceptions(troupe_simulation, monkeypatch, way, phase,
+                                                       start):
+    if phase == "failed" and way != "rejected":  # Only a stored run fails with an exception.
+        monkeypatch.delitem(errand._runs.handlers, "troupe_rules_8")
     sim = troupe_simulation(faulty)
     clients = sim.client, end_user_of(sim)
     run, shown = (each.workflow(errand, "a") for each in clients)

@@ -347,7 +347,7 @@ def test_an_attempt_waits_for_its_record_and_ends_when_its_run_is_taken_over():
     async def scenario():
         async with dealer.serving():
             first = await dealer.turn("a", 0)
-            assert [record["kind"] for record in first["records"]] == ["step", "attempt"]
+            assert [record["kind"] for record in first["records"]] == ["options", "step", "attempt"]
             assert await dealer.turn("b", 1, owner="another") == {"release": True, "records": []}
             assert (await dealer.turn("c", 0))["records"] == first["records"] and not attempts
             await dealer.turn("d", 1, waits=False)

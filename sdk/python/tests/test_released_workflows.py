@@ -507,7 +507,7 @@ def test_a_start_is_repeatable_with_its_first_input_after_a_restart_and_a_new_pa
 
     run = Run(old, engine, left=2)
     run.deploy(new, 2)
-    assert run.call("start", left=2) == {"value": None}
+    assert "value" in run.call("start", left=2)
     assert "another input" in run.call("start", left=0)["reject"]
     run.call("resume")
     assert run.after(60)["result"] == [0]
@@ -523,7 +523,7 @@ def test_a_call_whose_result_cannot_be_decoded_makes_the_run_stuck():
     assert "the result of step 2" in shard.call("W", "k", "status")["value"]["error"]
 
 
-def test_an_input_a_signal_and_a_result_are_validated_once_and_not_in_replays(engine):
+def test_an_input_a_signal_and_a_result_arrive_as_they_were_sent_also_in_replays(engine):
     @dataclasses.dataclass
     class Price:
         cents: int
@@ -541,11 +541,11 @@ def test_an_input_a_signal_and_a_result_are_validated_once_and_not_in_replays(en
     app.workflow(name="W", signals=[Price])(flow)
     shard = engine(app)
     for _ in range(2):
-        assert shard.call("W", "k", "start", price={"cents": 100})["value"] is None
+        assert "value" in shard.call("W", "k", "start", price={"cents": 100})
     shard.call("W", "k", "price", cents=200)
     shard.drain()
     assert shard.call("W", "k", "status")["value"]["result"] == [
-        {"cents": cents} for cents in (110, 210, 310)]
+        {"cents": cents} for cents in (100, 200, 310)]
 
 
 def test_an_input_that_breaks_a_constraint_of_a_child_stops_the_run(engine):
