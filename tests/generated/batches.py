@@ -17,6 +17,7 @@ from users import ROUTES, Task, admin, call, required
 STEPS_MAX = 7
 SLOT_MS, TICK_MS = 2000, 500
 DEADLINE_MS = 17_000  # Plus a slot for each earlier step. An attempt that is not late is shorter.
+QUICK_MS = 700  # So that a command fits into each attempt.
 LATE_MS = 32_000  # Longer than any deadline.
 TIMEOUT_MS = 35_000
 BUSY_MS_MAX = 20 * programs.MINUTE_MS  # After this time of a round, only retries are left.
@@ -96,10 +97,9 @@ class Batch:
         self.round_began = 0.0
         self.busy_until = 0.0
         self.agenda: dict[float, list[tuple[int, str, int]]] = defaultdict(list)  # By time.
-        self.paused_calls = {(index, number) for index, each in enumerate(self.ledgers)
-                             for number, outcome in each.outcomes.items()
-                             if outcome in ("late", "no answer")
-                             and each.steps[number].kind == "call"}
+        # A handler in C++ takes no time, so each call waits for its slot in a paused actor.
+        self.paused_calls = {(index, step.number) for index, each in enumerate(self.ledgers)
+                             for step in each.steps.values() if step.kind == "call"}
         self.task = self.script()
 
     @property
@@ -120,8 +120,9 @@ class Batch:
         is_over = earlier and earlier[0].began < self.round * ROUND_MS
         return "ok" if is_over else ledger.outcomes.get(step, "ok")
 
-    def slot(self, ledger: Ledger, step: int, delay_ms: int) -> float:
-        earliest = self.time + delay_ms
+    def slot(self, ledger: Ledger, step: int, outcome: str) -> float:
+        """When a step ends that begins now."""
+        earliest = self.time + (LATE_MS if outcome == "late" else QUICK_MS)
         cycle_ms = SLOT_MS * len(ledger.steps)
         return earliest + (SLOT_MS * abs(step) - earliest % ROUND_MS) % cycle_ms
 
@@ -132,7 +133,7 @@ class Batch:
         reply = {"rejection": "reject", "exception": "lost", "no answer": "lost"}.get(outcome, "ok")
         if outcome == "exception" and number < 0:  # So only a later attempt undoes the step.
             reply = "error"
-        ended = self.slot(ledger, number, LATE_MS if outcome == "late" else 700)
+        ended = self.slot(ledger, number, outcome)
         if outcome == "no answer":
             ended = self.time + TIMEOUT_MS
         elif self.time % ROUND_MS > BUSY_MS_MAX:
@@ -164,8 +165,10 @@ class Batch:
         if what == "waits" and step in self.deadlines:
             self.busy_until = max(self.busy_until, self.time + self.deadlines[step])
         if what == "started" and (index, number) in self.paused_calls:
-            is_late = ledger.outcomes[number] == "late"
-            time = self.slot(ledger, number, LATE_MS) if is_late else (self.round + 1) * ROUND_MS
+            outcome = ledger.outcomes.get(number, "ok")
+            time = self.slot(ledger, number, outcome)
+            if outcome == "no answer":
+                time = (self.round + 1) * ROUND_MS
             self.agenda[time].append((index, "resume actor", number))
 
     # The operator.
@@ -195,7 +198,7 @@ class Batch:
                 self.ledgers[index].error = f"{name} gives {result}"
             if name != "status" and not name.endswith(" actor"):
                 self.ledgers[index].commands.append(Command(name, run, time, "error" not in result))
-                self.busy_until = max(self.busy_until, time)
+        self.busy_until = max(self.busy_until, time)
         return results
 
     def script(self) -> Task:

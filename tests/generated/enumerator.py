@@ -145,8 +145,9 @@ def troubles_in(case: Case) -> int:
 
 
 def is_racy(case: Case) -> bool:
-    """Its command races with the run's first turn, so the languages may differ."""
-    return case.order is not None and case.order.time == 0
+    """The languages may differ if a command races with the run's first turn. They also may after
+    a pause, because a worker's run still gets turns while it has attempts."""
+    return case.order is not None and (case.order.time == 0 or case.order.name == "pause")
 
 
 def size_of(finding: Finding) -> tuple[int, bool, int]:

@@ -303,6 +303,11 @@ def undoing_waits_and_goes_in_reverse(ledger: Ledger) -> Violations:
         for other in [each.number for each in lost if not is_forced(ledger, each.run)]:
             if any(each.ended > undo.began + LATENCY_MS for each in ledger.entries_of(other)):
                 yield _broken(5, "undoing begins while a step still runs", step.number)
+        if any(each.number > step.number and each.has_undo and is_forced(ledger, each.run)
+               and not is_forced(ledger, step.run) and ledger.is_applied(each.number)
+               and undone_at(ledger, each) == NEVER for each in lost):
+            yield _broken(5, "a parent refunds although a terminated child's work stays",
+                          step.number)
     for (step, undo, undoing), (later, _, other) in combinations(undos, 2):
         if undoing == other and undo.began + LATENCY_MS < undone_at(ledger, later):
             yield _broken(5, "undo steps do not run in reverse order", step.number)

@@ -184,6 +184,12 @@ class PlantedFaults(unittest.TestCase):
                    "do 1; do 2; wait 3; 3 reject; see 3 failed; run 0 throws failed; {}; "
                    "look failed +undone", "-2 ok; -1 ok", "-1 ok; -2 ok")
 
+    def test_a_refund_although_a_terminated_child_has_shipped(self):
+        self.finds("rule 5: a parent refunds although a terminated child's work stays",
+                   "step_undo, child(step_undo)", "do 1; wait 2; wait 3; 3 ok; terminate 2; "
+                   "look stuck failed; cancel 0; run 0 throws cancelled; {}; look failed failed",
+                   "look stuck failed; terminate 0", "-1 ok", order=Order("terminate", 2, 500))
+
     def test_lost_work(self):
         self.finds("rule 6: a step that was never awaited is dropped", "unawaited(step)",
                    "start 1; run 0 returns; 1 reject; look completed {}", "+letter", "")
