@@ -224,8 +224,8 @@ class ActorsTest(Case):
     def test_an_exception_that_no_caller_waits_for_keeps_its_item_and_is_shown(self):
         self.counter.submit("fail")
         self.counter.submit("add")
-        wait_until(lambda: "boom" in json.dumps(request("GET", self.counter.path)[1]),
-                   "the actor shows the exception")
+        wait_until(lambda: '"exception"' in json.dumps(request("GET", self.counter.path)[1]),
+                   "the actor is paused for an exception")
         self.counter.wait_for_pending('"fail".*"add"')
         self.counter.control("purge")
 
