@@ -109,15 +109,24 @@ void module_context::route(std::string method, std::string pattern,
     reject_registration(inside_, "route " + method + ' ' + pattern + ": " + std::string(problem));
     return;
   }
-  auto handle = [handler = std::move(handler), who = inside_.server.http.access.who](
-                    const http::exchange_ptr& call, std::string captured) {
+  auto handle = [handler = std::make_shared<const decltype(handler)>(std::move(handler)),
+                 who = inside_.server.http.access.who](const http::exchange_ptr& call,
+                                                       std::string captured) {
     auto query = std::make_shared<http::parameters>();
-    if (query->add_form(call->request().query)) {
-      handler(http_call(call, std::move(query), std::move(captured), who));
-    } else {
-      call->respond(
+    if (!query->add_form(call->request().query)) {
+      return call->respond(
           http::invalid_argument("query: '%' must be followed by two hexadecimal digits"));
     }
+    const http_call request(call, std::move(query), std::move(captured), who);
+    if (call->user().empty() || who->accounts().are_groups_current(call->user())) {
+      return (*handler)(request);
+    }
+    // may() cannot wait, and would deny a permission for a group that is new or does not exist.
+    who->when_current([call, handler, request](bool is_read) {
+      auto later = request;
+      later.has_fresh_accounts_ = is_read;
+      call->post([handler, later] { (*handler)(later); });
+    });
   };
   inside_.routes.push_back(
       {std::move(method), std::move(pattern), std::move(handle), class_of(access)});
@@ -167,7 +176,8 @@ const std::string& http_call::user() const {
 
 bool http_call::may(std::string_view resource, std::string_view action) const {
   if (!who_->settings().enabled || who_->is_server(exchange_->request())) return true;
-  return !user().empty() && who_->accounts().permits(user(), resource, action);
+  return !user().empty() &&
+         who_->accounts().permits_written(user(), resource, action, has_fresh_accounts_);
 }
 
 void http_call::respond(unsigned status, std::string body, std::string content_type) const {

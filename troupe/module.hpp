@@ -86,6 +86,7 @@ class http_call {
   std::shared_ptr<const http::parameters> query_;
   std::string path_parameter_;
   std::shared_ptr<const http::authenticator> who_;
+  bool has_fresh_accounts_ = false;  ///< read after the request arrived
 };
 
 /// Who may call a route when the server runs with --auth.

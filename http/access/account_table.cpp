@@ -124,8 +124,9 @@ bool account_table::permits(std::string_view user, const resource& what, access_
   const bool has_wildcard =
       has_permission(user, [&](std::string_view action, const resource_pattern& pattern) {
         if (!action_permits(action, what, how) || !pattern.covers(what)) return false;
-        if (pattern.group != what.group || pattern.name != what.name || what.name == "*")
+        if (pattern.group != what.group || pattern.name != what.name || what.name == "*") {
           return true;
+        }
         is_named = true;
         return false;
       });
@@ -141,9 +142,25 @@ bool account_table::may_soon_permit(std::string_view user, const resource& what,
   });
 }
 
-bool account_table::permits(std::string_view user, std::string_view written,
-                            std::string_view action) const {
-  if (action == "rw") return permits(user, written, "r") && permits(user, written, "w");
+bool account_table::are_groups_current(std::string_view user) const {
+  std::vector<std::string> named;
+  const bool may_do_all =
+      has_permission(user, [&](std::string_view, const resource_pattern& pattern) {
+        if (pattern.namespace_id != group_namespace) return false;
+        auto group = pattern.group + ':' + pattern.name;
+        if (group.find('*') == std::string::npos) named.push_back(std::move(group));
+        return false;
+      });
+  return may_do_all || !is_group_current_ ||
+         std::ranges::all_of(named, std::cref(is_group_current_));
+}
+
+bool account_table::permits_written(std::string_view user, std::string_view written,
+                                    std::string_view action, bool is_fresh) const {
+  if (action == "rw") {
+    return permits_written(user, written, "r", is_fresh) &&
+           permits_written(user, written, "w", is_fresh);
+  }
   const auto parts = resource_pattern::parse(written);
   if (!parts) return false;
   resource what{parts->namespace_id, parts->group, parts->name,
@@ -153,11 +170,12 @@ bool account_table::permits(std::string_view user, std::string_view written,
     if (name.ends_with(":*")) name.remove_suffix(2);  // all groups of the kind
     what = resource_of_groups(name);
   }
-  if (auth::is_broad_action(action)) {
-    return permits(user, what, action == "r" ? access_mode::read : access_mode::write);
+  auto how = action == "r" ? access_mode::read : access_mode::write;
+  if (!auth::is_broad_action(action)) {
+    what.action = action;
+    how = access_mode::narrow;
   }
-  what.action = action;
-  return permits(user, what, access_mode::narrow);
+  return is_fresh ? may_soon_permit(user, what, how) : permits(user, what, how);
 }
 
 bool account_table::may_issue_in(std::string_view user, std::string_view app) const {

@@ -88,10 +88,12 @@ class account_table final : public processors::auth::account_observer {
   void check_groups_with(std::function<bool(const std::string& group)> is_current) {
     is_group_current_ = std::move(is_current);
   }
+  /// Whether check_groups_with() holds back none of the user's permissions.
+  [[nodiscard]] bool are_groups_current(std::string_view user) const;
   /// Like permits(), for a resource and an action as a permission writes them. False if it is
-  /// malformed.
-  [[nodiscard]] bool permits(std::string_view user, std::string_view written,
-                             std::string_view action) const;
+  /// malformed. `is_fresh`: the accounts were read after the request arrived, so all of them count.
+  [[nodiscard]] bool permits_written(std::string_view user, std::string_view written,
+                                     std::string_view action, bool is_fresh) const;
   /// Whether the user may issue end users' tokens for at least some of the app's actors.
   [[nodiscard]] bool may_issue_in(std::string_view user, std::string_view app) const;
 
