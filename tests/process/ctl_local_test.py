@@ -103,6 +103,12 @@ class LocalTest(unittest.TestCase):
         for cause in causes:
             self.assertIn(cause, errors)
 
+    def test_the_secret_for_another_clusters_first_administrator_is_not_passed_on(self) -> None:
+        process = self.start(TROUPE_AUTH_IDENTITY_KEY="Troupe-Server",
+                             TROUPE_AUTH_IDENTITY_VALUE="swordfish")
+        self.command("kv", "put", "a", "1")
+        self.stop(process)
+
     def test_data_survives_each_stop_signal_and_a_change_of_ports(self) -> None:
         process = self.start()
         direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))

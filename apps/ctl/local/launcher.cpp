@@ -8,7 +8,9 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <csignal>
+#include <cstdlib>
 #include <filesystem>
 #include <iostream>
 #include <numeric>
@@ -218,6 +220,12 @@ outcome run_launcher(const session& s, cluster_layout layout, const remembered_o
   if (failed) return rejected("cannot create " + layout.directory + ": " + failed.message());
 
   setenv("TROUPE_DEVELOPMENT", "true", 0);
+  // Alone, these two are for `user first-admin` on another cluster, and would stop the nodes.
+  if (std::ranges::none_of(std::array{"TROUPE_AUTH", "TROUPE_AUTH_TOKEN_KEY", "TROUPE_CONFIG"},
+                           [](const char* name) { return std::getenv(name) != nullptr; })) {
+    unsetenv("TROUPE_AUTH_IDENTITY_KEY");
+    unsetenv("TROUPE_AUTH_IDENTITY_VALUE");
+  }
   raise_descriptor_limit();
   try {
     layout.directory = std::filesystem::canonical(layout.directory);
