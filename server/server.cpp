@@ -195,6 +195,9 @@ http::server_parts http_parts_of(const std::shared_ptr<node>& running,
       {std::make_shared<http::server_directory>(), options.http_advertise, system_now_ms, {}, tls}};
   parts.conflicts = [running] { return running->inside().facts->nodes->rejection_messages(); };
   parts.rejections = [running] { return running->inside().facts->nodes->rejections(); };
+  parts.cluster.is_connected = [nodes = running->inside().facts->nodes](raft::node_id id) {
+    return nodes->is_connected(id);
+  };
   parts.cluster.poll_nodes = [running](auto done) {
     const auto& inside = running->inside();
     groups::poll_nodes(*inside.others, inside.options.election_timeout, std::move(done));
@@ -260,9 +263,7 @@ void serve_until_signal(const apps::server_assembly& server, http::server& web,
   const auto& options = server.options;
   const auto& cluster = server.http.cluster;
   auto reporting = reports_from(options, cluster);
-  reporting.is_connected = [nodes = server.running->inside().facts->nodes](raft::node_id id) {
-    return nodes->is_connected(id);
-  };
+  reporting.is_connected = cluster.is_connected;
   const auto reports = http::member_reports::open(server.running->io(), server.running,
                                                   cluster.servers, std::move(reporting));
   std::string ports = "HTTP at " + options.http;

@@ -25,6 +25,8 @@ struct cluster_services {
   std::function<std::size_t()> count_clients;
   actors::tls_ptr tls{};     ///< of this node; null: no TLS
   node_poller poll_nodes{};  ///< empty: all nodes count as responding
+  /// Only such a node gets the identity secret: any process may have the port of one that is down.
+  std::function<bool(raft::node_id)> is_connected = [](raft::node_id) { return true; };
 };
 
 }  // namespace troupe::http

@@ -206,7 +206,10 @@ void loader_api::order(const connection_move& m, const std::string& own_address)
                      {},
                      cluster_.tls};
   const auto& settings = who_->settings();
-  if (settings.enabled) r.headers.emplace_back(settings.identity_key, settings.identity_value);
+  const auto server = cluster_.servers->find_address(m.from);
+  if (settings.enabled && server && cluster_.is_connected(server->node)) {
+    r.headers.emplace_back(settings.identity_key, settings.identity_value);
+  }
   // The next connection counts show whether it worked.
   post_json(io_, names_, std::move(r), order_patience, [](const incoming_answer&) {});
 }

@@ -41,13 +41,16 @@ std::string failure_in(const incoming_answer& a) {
 operation_forwarder forwarding_to(boost::asio::io_context& io, const cluster_services& cluster,
                                   const access_services& access) {
   const auto names = std::make_shared<actors::name_lookup>(io, actors::name_lookup_options{});
-  return [&io, names, servers = cluster.servers, tls = cluster.tls, who = access.who](
-             raft::node_id to, const raft_operation& operation, const operation_done& done) {
+  return [&io, names, servers = cluster.servers, tls = cluster.tls, who = access.who,
+          is_connected = cluster.is_connected](raft::node_id to, const raft_operation& operation,
+                                               const operation_done& done) {
     const auto server = servers->find(to);
     if (!server) return done("node " + to_string(to) + " has not announced its HTTP address");
     outgoing_request r{server->address, path_v1, {}, write_forwarded(operation), tls};
     const auto& settings = who->settings();
-    if (settings.enabled) r.headers.emplace_back(settings.identity_key, settings.identity_value);
+    if (settings.enabled && is_connected(to)) {
+      r.headers.emplace_back(settings.identity_key, settings.identity_value);
+    }
     post_json(io, *names, std::move(r), peer_patience,
               [done](const incoming_answer& a) { done(failure_in(a)); });
   };

@@ -1,6 +1,7 @@
 """A cluster keeps its authentication and TLS until an operator turns them off, and only a process
 with the identity secret can be its peer."""
 
+import concurrent.futures
 import contextlib
 import hashlib
 import hmac
@@ -254,7 +255,7 @@ class ProofTest(ProtectedClusterCase):
                 self.assertIsNone(end.frame())
                 self.assertNotIn(SECRET.encode(), received)
 
-    def test_the_secret_is_not_reported_to_the_http_port_of_a_node_that_is_down(self):
+    def test_the_secret_is_not_sent_to_the_http_port_of_a_node_that_is_down(self):
         first, second, third = self.begin()
         wait_until(lambda: third.http_address.encode() in ask(
             first, "GET", "/nacos/v1/core/cluster/nodes", accessToken=self.token).body, "node 3")
@@ -263,10 +264,17 @@ class ProofTest(ProtectedClusterCase):
             self.wait_logged(node, "link to node 3 is down")
         port = self.enterContext(socket.create_server((LOOPBACK, third.http_port)))
         port.settimeout(PATIENCE_S)
-        with port.accept()[0] as connection, connection.makefile("rb") as request:
-            head = b"".join(iter(lambda: request.readline().strip(), b""))
-        self.assertIn(b"/cluster/report", head)
-        self.assertNotIn(SECRET.encode(), head)
+        asking = self.enterContext(concurrent.futures.ThreadPoolExecutor(1))
+        asking.submit(ask, first, "GET", "/nacos/v1/cs/configs/listener?dataId=a&group=b",
+                      accessToken=self.token)
+        awaited = {b"/cluster/report", b"dataId=a"}
+        for _ in range(20):
+            with port.accept()[0] as connection, connection.makefile("rb") as request:
+                head = b"".join(iter(lambda: request.readline().strip(), b""))
+            self.assertNotIn(SECRET.encode(), head)
+            if not (awaited := {text for text in awaited if text not in head}):
+                break
+        self.assertEqual(awaited, set())
 
 
 if __name__ == "__main__":

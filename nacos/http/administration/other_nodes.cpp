@@ -29,8 +29,8 @@ other_nodes nodes_other_than(raft::node_id self, boost::asio::io_context& io,
                              const nacos_parts& parts) {
   const auto names = std::make_shared<actors::name_lookup>(io, actors::name_lookup_options{});
   return [self, &io, names, servers = parts.cluster.servers, tls = parts.cluster.tls,
-          who = parts.access.who](const std::string& target,
-                                  std::function<void(std::vector<node_response>)> done) {
+          is_connected = parts.cluster.is_connected, who = parts.access.who](
+             const std::string& target, std::function<void(std::vector<node_response>)> done) {
     auto others = servers->all();
     std::erase_if(others, [self](const known_server& s) { return s.node == self; });
     if (others.empty()) return done({});
@@ -50,7 +50,9 @@ other_nodes nodes_other_than(raft::node_id self, boost::asio::io_context& io,
                        .transfer_timeout = node_timeout,
                        .deadline = std::chrono::steady_clock::now() + node_timeout};
       const auto& auth = who->settings();
-      if (auth.enabled) call.headers.emplace_back(auth.identity_key, auth.identity_value);
+      if (auth.enabled && is_connected(others[i].node)) {
+        call.headers.emplace_back(auth.identity_key, auth.identity_value);
+      }
       make_call(io, *names, std::move(call), [all, i](call_outcome came) {
         if (!came.failure && came.status == 200) all->responses[i].body = std::move(came.body);
         all->responses[i].is_not_found = !came.failure && came.status == 404;
