@@ -11,6 +11,7 @@
 
 #include "actors/contained.hpp"
 #include "actors/links/memory_budget.hpp"
+#include "actors/logging.hpp"
 #include "http/actors/actor_calls.hpp"
 #include "http/actors/app_request.hpp"
 #include "http/actors/batch_lines.hpp"
@@ -285,6 +286,7 @@ class line_exchange final : public batched_call,
       request_.headers.push_back(header);
     }
     set_user(batch_->whole().user());
+    set_signed_in(batch_->whole().signed_in());
     set_end_user(batch_->whole().end_user());
     if (!line_.watch || batch_->paced() == nullptr) return;
     pacing = &watch_;
@@ -333,7 +335,9 @@ class line_exchange final : public batched_call,
     try {
       work();
     } catch (const std::exception& e) {
-      respond(answer_of(500, "internal", e.what()));
+      if (user().empty() && !end_user()) return respond(answer_of(500, "internal", e.what()));
+      actors::log_warning("a call of a batch failed: {}", e.what());
+      respond(answer_of(500, "internal", "an unexpected exception; see the node's log"));
     }
   }
 
