@@ -123,8 +123,11 @@ void module_context::route(std::string method, std::string pattern,
     }
     // may() cannot wait, and would deny a permission for a group that is new or does not exist.
     who->when_current([call, handler, request](bool is_read) {
+      if (!is_read) {
+        return request.respond(error{error_code::no_leader, http::accounts_not_current().text, {}});
+      }
       auto later = request;
-      later.has_fresh_accounts_ = is_read;
+      later.has_fresh_accounts_ = true;
       call->post([handler, later] { (*handler)(later); });
     });
   };
@@ -176,8 +179,13 @@ const std::string& http_call::user() const {
 
 bool http_call::may(std::string_view resource, std::string_view action) const {
   if (!who_->settings().enabled || who_->is_server(exchange_->request())) return true;
-  return !user().empty() &&
-         who_->accounts().permits_written(user(), resource, action, has_fresh_accounts_);
+  const auto& accounts = who_->accounts();
+  if (user().empty() || !accounts.permits_written(user(), resource, action, has_fresh_accounts_)) {
+    return false;
+  }
+  // Last, because the accounts may have caught up since, and the name may now be another user's.
+  const auto& with = exchange_->signed_in();
+  return !with || with->why_ended(accounts, who_->now_ms()).empty();
 }
 
 void http_call::respond(unsigned status, std::string body, std::string content_type) const {

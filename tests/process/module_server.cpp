@@ -3,6 +3,8 @@
 #include <atomic>
 #include <cstdio>
 #include <cstdlib>
+#include <mutex>
+#include <optional>
 #include <stdexcept>
 
 #include "troupe/server.hpp"
@@ -91,6 +93,17 @@ class shop final : public troupe::server_module {
       call.respond(call.may(named("resource"), named("action")) ? 200 : 403, "");
     };
     context.route("GET", "/shop/may", may, route_access::signed_in_users);
+    const auto hold = [this](const http_call& call) {
+      const std::lock_guard lock(guard_);
+      held_ = call;
+    };
+    context.route("GET", "/shop/hold", hold, route_access::signed_in_users);
+    context.route("GET", "/shop/held-may", [this](const http_call& call) {
+      const std::lock_guard lock(guard_);
+      if (!held_) return call.respond(404, "");
+      if (call.parameter("release")) held_->respond(200, "");
+      call.respond(200, held_->may("@group:tenant:acme", "query") ? "yes" : "no");
+    });
     context.route("PUT", "/shop/note", [this](const http_call& call) {
       notes_->propose(troupe::raft::bytes(std::string(call.body())), {}, respond_to(call));
     });
@@ -101,6 +114,8 @@ class shop final : public troupe::server_module {
     context.route("GET", "/shop/throw", [](const http_call&) { throw std::runtime_error("bug"); });
   }
 
+  std::mutex guard_;
+  std::optional<http_call> held_;
   std::string greeting_ = "hello";
   std::string key_ = "open-sesame";
   std::uint64_t shelves_ = 3;

@@ -1,5 +1,6 @@
 """The module interface, and a server without Nacos: module_server.cpp."""
 
+import concurrent.futures
 import os
 import subprocess
 import unittest
@@ -125,6 +126,17 @@ class ModuleTest(unittest.TestCase):
                                     ("*", "query", 403)):
             target = f"/shop/may?resource=@group:tenant:{key}&action={action}"
             self.assertEqual(statuses("GET", target), [403, status, 200], target)
+
+        def held_may(query=""):
+            return request(node, "GET", "/shop/held-may" + query, None,
+                           {"Authorization": "Bearer " + admin}).body
+
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            pool.submit(request, node, "GET", "/shop/hold", None,
+                        {"Authorization": "Bearer " + user})
+            self.assertEqual(wait_until(held_may, "the held request"), b"yes")
+            self.ctl("--token", admin, "user", "password", "ann", stdin=b"another\n")
+            self.assertEqual(held_may("?release=1"), b"no")
 
     def test_without_nacos_there_are_no_nacos_groups_or_routes_and_backups_work(self):
         node, = self.make(1)
