@@ -35,6 +35,7 @@ struct group_export {
   raft::node_id holder{};
   bool is_registered = true;
   std::vector<std::string> parts{};  ///< the first ones, and all of a small group
+  raft::group_id id{};               ///< only of a kind's group
 };
 
 struct group_exports {

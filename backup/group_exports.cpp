@@ -167,7 +167,9 @@ class app_views::batch {
       // During a move, the old voters or the new ones may lead.
       facts.has_majority =
           has_majority(record.settled_voters) || has_majority(record.desired.voters);
-      if (state.is_kind(record.app)) facts.address = codec::exact_group_name(name, *id);
+      if (!state.is_kind(record.app)) return;
+      facts.address = codec::exact_group_name(name, *id);
+      exported.id = *id;
     });
     if (!is_alone) return {error_code::refused, name + " cannot be saved by itself", {}};
     if (!shard.id.is_none()) return {};

@@ -240,6 +240,7 @@ class backup_saver {
   error save_parts(const std::string& group, const std::string& view, std::uint32_t shard,
                    const durable::group_export& exported) {
     codec::backup_part part;
+    part.group.id = exported.id;
     for (std::uint64_t number = 0; !part.is_last; ++number) {
       keep_views();
       std::string bytes = number < exported.parts.size() ? exported.parts[number] : std::string();

@@ -6,6 +6,7 @@
 #include <memory>
 
 #include "actors/logging.hpp"
+#include "backup/cluster_survey.hpp"
 #include "backup/directory_calls.hpp"
 #include "cluster/directory/cluster_directory.hpp"
 #include "cluster/directory/level_check.hpp"
@@ -58,13 +59,79 @@ error check_saved_zones(const placement::directory& state, const codec::backup_a
           {}};
 }
 
-std::future<error> create_restored_group(node& on, const std::string& name) {
-  codec::catalog_request request{codec::catalog_action::create, name};
-  request.is_restored = directory_supports(*on.inside().groups, codec::feature::rescue_leaps);
+/// A copy is a tenant of its own, because several customers may start from the same original. This
+/// idempotency key lets a later restore recognize it.
+std::string key_of_copy(const codec::backup_group& saved) {
+  return "copy of " + to_string(id_for_restore(saved.id, {}));
+}
+
+codec::catalog_request creation_of(node& on, const codec::backup_group& saved) {
+  codec::catalog_request request{codec::catalog_action::create, saved.name};
+  request.is_restored =
+      !saved.id.is_none() || directory_supports(*on.inside().groups, codec::feature::rescue_leaps);
+  if (saved.id.is_none()) return request;
+  if (saved.is_copy) {
+    request.key = key_of_copy(saved);
+  } else {
+    request.name = codec::exact_group_name(saved.name, saved.id);
+  }
+  return request;
+}
+
+std::future<error> start_change(node& on, const codec::catalog_request& request) {
   const auto done = std::make_shared<std::promise<error>>();
   on.inside().changer->ask(request, group_creation_timeout,
                            [done](const result& r) { done->set_value(r ? error{} : r.error()); });
   return done->get_future();
+}
+
+/// Starts a change of each of the groups, and returns the causes for those that fail. `start` gives
+/// no future for one that it skips. `pause` is that of create_groups().
+raft::expected<std::map<std::string, std::string>, error> change_each(
+    const std::vector<std::string>& groups,
+    const std::function<std::future<error>(const std::string&)>& start,
+    const std::function<bool(std::size_t)>& pause) {
+  std::map<std::string, std::string> failed;
+  std::map<std::string, std::future<error>> in_flight;
+  for (auto next = groups.begin(); next != groups.end() || !in_flight.empty();) {
+    for (; next != groups.end() && in_flight.size() < creations_in_flight_max; ++next) {
+      if (auto begun = start(*next); begun.valid()) in_flight.emplace(*next, std::move(begun));
+    }
+    if (!pause(static_cast<std::size_t>(next - groups.begin()) - in_flight.size())) {
+      return raft::unexpected(error{error_code::shutting_down, "the node is stopping", {}});
+    }
+    for (auto each = in_flight.begin(); each != in_flight.end();) {
+      if (each->second.wait_for(std::chrono::seconds{0}) != std::future_status::ready) {
+        ++each;
+        continue;
+      }
+      auto why = each->second.get();
+      if (why.code == error_code::refused) return raft::unexpected(std::move(why));  // so are all
+      const bool has_failed = why.code != error_code::ok && why.code != error_code::unknown_group;
+      if (has_failed) failed[each->first] = std::move(why.message);
+      each = in_flight.erase(each);
+    }
+  }
+  return failed;
+}
+
+bool is_added_by_a_node(const placement::directory& state, const std::string& kind) {
+  return state.is_kind(kind) && std::ranges::any_of(state.nodes, [&](const auto& node) {
+           return node.second.has_app(state.apps.at(kind));
+         });
+}
+
+/// Empty if the group can be removed and created again.
+std::string obstacle_to_replacing(const placement::directory& state,
+                                  const placement::group_record& group,
+                                  const std::vector<raft::node_id>& reached) {
+  if (!has_majority_among(group.desired.voters, reached)) {
+    return missing_voter({{group.name, {}, group.desired.voters}}, reached);
+  }
+  const auto cannot = "group " + group.name + " is not the saved one, and cannot be replaced: ";
+  if (!is_added_by_a_node(state, group.app)) return cannot + "no node has added its kind";
+  if (state.mode != placement::placement_mode::paused) return {};
+  return cannot + "placement is paused; run troupectl placement resume";
 }
 
 }  // namespace
@@ -101,9 +168,8 @@ raft::expected<std::vector<restored_group>, error> groups_to_create(
   const auto voters = placement::default_voters(state);
   for (const auto& name : groups) {
     const std::string kind(codec::kind_named_by(name));
-    if (!codec::is_of_kind(apps, name) || !state.is_kind(kind)) continue;
-    const auto adds_kind = [&](const auto& n) { return n.second.has_app(state.apps.at(kind)); };
-    if (state.group_ids.contains(name) || std::ranges::none_of(state.nodes, adds_kind)) continue;
+    if (!codec::is_of_kind(apps, name) || !is_added_by_a_node(state, kind)) continue;
+    if (state.group_ids.contains(name)) continue;
     missing.push_back({name, {}, voters});
   }
   if (state.groups.size() + missing.size() <= placement::many_groups_max) return missing;
@@ -114,42 +180,108 @@ raft::expected<std::vector<restored_group>, error> groups_to_create(
             {}});
 }
 
+bool is_other_tenant(const codec::backup_group& saved, raft::group_id id) {
+  if (saved.id.is_none()) return false;
+  return saved.is_copy ? !has_creation_key(id, key_of_copy(saved)) : !is_same_tenant(saved.id, id);
+}
+
+raft::expected<std::map<std::string, raft::group_id>, error> other_tenants(
+    node& on, const std::vector<codec::backup_group>& groups) {
+  std::map<std::string, raft::group_id> others;
+  if (groups.empty()) return others;
+  const auto state = current_directory(on);
+  if (!state) return raft::unexpected(state.error());
+  for (const auto& saved : groups) {
+    const auto* const id = placement::lookup((*state)->group_ids, saved.name);
+    if (id != nullptr && is_other_tenant(saved, *id)) others.emplace(saved.name, *id);
+  }
+  return others;
+}
+
+raft::expected<std::map<std::string, std::string>, error> remove_other_tenants(
+    node& on, const std::map<std::string, raft::group_id>& groups,
+    const std::function<bool()>& pause) {
+  const auto state = on.inside().cluster->snapshot();
+  const auto reached = reached_nodes(on);
+  std::map<std::string, std::string> unchanged;
+  std::vector<std::string> names;
+  for (const auto& [name, id] : groups) {
+    const auto* const group = placement::lookup(state->groups, id);
+    if (group == nullptr) continue;
+    if (auto why = obstacle_to_replacing(*state, *group, reached); !why.empty()) {
+      unchanged[name] = std::move(why);
+    } else {
+      names.push_back(name);
+    }
+  }
+  if (names.empty()) return unchanged;
+  actors::log_warning(
+      "restoring a backup: {} group(s), such as {}, only have the name of a saved one; removing "
+      "them and revoking their permissions",
+      names.size(), names.front());
+  const auto start = [&](const std::string& name) {
+    return start_change(
+        on, {codec::catalog_action::remove, codec::exact_group_name(name, groups.at(name))});
+  };
+  auto failed = change_each(names, start, [&](std::size_t /*ended*/) { return pause(); });
+  if (failed) (*failed).merge(unchanged);
+  return failed;
+}
+
+raft::expected<std::map<std::string, std::string>, error> revoke_other_tenants(
+    node& on, const std::map<std::string, raft::group_id>& groups,
+    const std::function<bool()>& pause) {
+  std::vector<std::string> names;
+  names.reserve(groups.size());
+  for (const auto& [name, id] : groups) names.push_back(name);
+  if (names.empty()) return std::map<std::string, std::string>{};
+  actors::log_warning(
+      "restoring a backup: {} empty group(s), such as {}, only have the name of a saved one; "
+      "revoking their permissions",
+      names.size(), names.front());
+  const auto start = [&](const std::string& name) {
+    const auto done = std::make_shared<std::promise<error>>();
+    on.inside().changer->prepare_removal(codec::exact_group_name(name, groups.at(name)),
+                                         [done](error why) { done->set_value(std::move(why)); });
+    return done->get_future();
+  };
+  return change_each(names, start, [&](std::size_t /*ended*/) { return pause(); });
+}
+
 raft::expected<std::map<std::string, std::string>, error> create_groups(
-    node& on, const std::vector<codec::backup_app>& apps, const std::vector<std::string>& groups,
-    const std::set<std::string>& must_be_new, const std::function<bool(std::size_t)>& pause) {
-  const auto missing = groups_to_create(on, apps, groups);
+    node& on, const std::vector<codec::backup_app>& apps,
+    const std::vector<codec::backup_group>& groups, const std::set<std::string>& must_be_new,
+    const std::function<bool(std::size_t)>& pause) {
+  std::map<std::string_view, const codec::backup_group*> by_name;
+  std::vector<std::string> names;
+  for (const auto& saved : groups) {
+    by_name.emplace(saved.name, &saved);
+    names.push_back(saved.name);
+  }
+  const auto missing = groups_to_create(on, apps, names);
   if (!missing) return raft::unexpected(missing.error());
-  std::map<std::string, std::string> failed;
+  std::map<std::string, std::string> taken;
   const auto is_taken = [&](const std::string& name) {
     if (!must_be_new.contains(name) || !on.inside().cluster->snapshot()->group_ids.contains(name)) {
       return false;
     }
-    failed[name] = "group " + name + " was created during the restore, and is left unchanged";
+    taken[name] = created_meanwhile(name);
     return true;
   };
-  for (const auto& name : groups) is_taken(name);
-  std::map<std::string, std::future<error>> in_flight;
-  for (auto next = missing->begin(); next != missing->end() || !in_flight.empty();) {
-    for (; next != missing->end() && in_flight.size() < creations_in_flight_max; ++next) {
-      if (is_taken(next->name)) continue;
-      in_flight.emplace(next->name, create_restored_group(on, next->name));
-    }
-    if (!pause(static_cast<std::size_t>(next - missing->begin()) - in_flight.size())) {
-      return raft::unexpected(error{error_code::shutting_down, "the node is stopping", {}});
-    }
-    for (auto each = in_flight.begin(); each != in_flight.end();) {
-      if (each->second.wait_for(std::chrono::seconds{0}) != std::future_status::ready) {
-        ++each;
-        continue;
-      }
-      auto why = each->second.get();
-      if (why.code == error_code::refused) return raft::unexpected(std::move(why));  // so are all
-      const bool has_failed = why.code != error_code::ok && why.code != error_code::unknown_group;
-      if (has_failed) failed[each->first] = std::move(why.message);
-      each = in_flight.erase(each);
-    }
-  }
+  for (const auto& name : names) is_taken(name);
+  names.clear();
+  for (const auto& group : *missing) names.push_back(group.name);
+  const auto start = [&](const std::string& name) {
+    if (is_taken(name)) return std::future<error>();
+    return start_change(on, creation_of(on, *by_name.at(name)));
+  };
+  auto failed = change_each(names, start, pause);
+  if (failed) (*failed).merge(taken);
   return failed;
+}
+
+std::string created_meanwhile(const std::string& group) {
+  return "group " + group + " was created during the restore, and is left unchanged";
 }
 
 bool has_removed_groups(node& on, const restore_plan& plan) {

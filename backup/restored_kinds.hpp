@@ -1,5 +1,6 @@
-// restored_kinds: gives a backup's kinds their layouts, and creates those of their groups that the
-// cluster does not have. Independent of their data. See docs/internals/backup.md.
+// restored_kinds: gives a backup's kinds their layouts, creates those of their groups that the
+// cluster does not have, and keeps one tenant's data from another's permissions. Independent of
+// their data. See docs/internals/backup.md.
 //
 // All functions block.
 #pragma once
@@ -30,12 +31,37 @@ raft::expected<std::vector<restored_group>, error> groups_to_create(
 error restore_layouts(node& on, const std::vector<codec::backup_app>& apps,
                       const std::vector<std::string>& groups);
 
+/// Whether the existing group `id` is neither the saved one, nor one that a restore has created
+/// from that tenant. False if the backup has no IDs.
+bool is_other_tenant(const codec::backup_group& saved, raft::group_id id);
+
+/// The IDs of the existing groups for which is_other_tenant() holds, by name.
+raft::expected<std::map<std::string, raft::group_id>, error> other_tenants(
+    node& on, const std::vector<codec::backup_group>& groups);
+
+// These two take some of other_tenants(), and return the causes for those that fail. `pause` waits
+// for a moment, and returns false to give up.
+
+/// Removes them with their permissions, so that create_groups() can create the saved ones. One that
+/// has no majority or could not be created again is left unchanged.
+raft::expected<std::map<std::string, std::string>, error> remove_other_tenants(
+    node& on, const std::map<std::string, raft::group_id>& groups,
+    const std::function<bool()>& pause);
+/// Revokes the permissions that name them without a wildcard.
+raft::expected<std::map<std::string, std::string>, error> revoke_other_tenants(
+    node& on, const std::map<std::string, raft::group_id>& groups,
+    const std::function<bool()>& pause);
+
 /// Safe to repeat. Returns once they accept commands, with the causes for those that do not.
 /// Those of `must_be_new` fail if someone else has created them.
 /// `pause` is told how many have ended, waits for a moment, and returns false to give up.
 raft::expected<std::map<std::string, std::string>, error> create_groups(
-    node& on, const std::vector<codec::backup_app>& apps, const std::vector<std::string>& groups,
-    const std::set<std::string>& must_be_new, const std::function<bool(std::size_t)>& pause);
+    node& on, const std::vector<codec::backup_app>& apps,
+    const std::vector<codec::backup_group>& groups, const std::set<std::string>& must_be_new,
+    const std::function<bool(std::size_t)>& pause);
+
+/// The cause for a group that someone else has created.
+std::string created_meanwhile(const std::string& group);
 
 bool has_removed_groups(node& on, const restore_plan& plan);
 

@@ -540,7 +540,7 @@ raft::expected<std::vector<codec::backup_group>, std::string> restorer::prepare_
   const auto targets = by_saved_name(wanted_.groups);
   std::vector<codec::backup_group> groups;
   std::set<std::string> names;
-  std::vector<std::string> of_kinds;
+  std::vector<codec::backup_group> of_kinds;
   for (;;) {
     const auto saved = reader.next_group();
     if (!saved) return raft::unexpected(saved.error());
@@ -553,7 +553,8 @@ raft::expected<std::vector<codec::backup_group>, std::string> restorer::prepare_
     if (auto why = objection_to_state(**saved, reader); !why.empty()) return raft::unexpected(why);
     if (codec::is_of_kind(head->apps, *target)) {
       if ((*saved)->index.is_none()) continue;
-      of_kinds.push_back(*target);
+      of_kinds.push_back(**saved);
+      of_kinds.back().name = *target;
       plan.kinds.emplace(codec::app_of_shard(*target));
     }
     groups.push_back({*target, (*saved)->index, (*saved)->term});
@@ -573,10 +574,17 @@ raft::expected<std::vector<codec::backup_group>, std::string> restorer::prepare_
   if (of_kinds.empty()) return groups;
   const auto state = current_directory(*node_);
   if (!state) return raft::unexpected(state.error().message);
-  for (const auto& name : of_kinds) {
+  for (const auto& saved : of_kinds) {
+    const auto& name = saved.name;
     const auto& ids = wanted_.ids.empty() ? (*state)->group_ids : wanted_.ids;
     const auto* const id = placement::lookup(ids, name);
-    if (id != nullptr && (*state)->groups.contains(*id)) plan.ids[name] = *id;
+    const auto revoked = plan.ids.extract(name);
+    if (id == nullptr || !(*state)->groups.contains(*id)) continue;
+    plan.ids[name] = *id;
+    // A share's coordinator has checked its IDs.
+    if (placed_ && is_other_tenant(saved, *id) && (!revoked || revoked.mapped() != *id)) {
+      plan.failed.try_emplace(name, created_meanwhile(name));
+    }
   }
   std::erase_if(groups, [&](const auto& group) {
     return plan.failed.contains(group.name) ||
@@ -585,14 +593,54 @@ raft::expected<std::vector<codec::backup_group>, std::string> restorer::prepare_
   return groups;
 }
 
+bool restorer::awaits_data(const std::string& group, restore_plan& plan) {
+  if (loop_.is_stopped()) return false;
+  auto why = objection_to_data({group}, plan.origin);
+  if (why.code == error_code::ok) {
+    why = mode() == placement::placement_mode::disabled
+              ? check_restored({group}, plan.origin)
+              : placed_->check_restored({group}, plan.origin);
+    if (why.code == error_code::refused) return true;
+  }
+  if (why.code != error_code::ok) plan.failed[group] = std::move(why.message);
+  return false;
+}
+
+std::string restorer::end_other_tenants(const std::vector<codec::backup_group>& of_kinds,
+                                        restore_plan& plan) {
+  auto found = other_tenants(*node_, of_kinds);
+  if (!found) return found.error().message;
+  auto others = *std::move(found);
+  std::erase_if(others, [&](const auto& group) {
+    return plan.failed.contains(group.first) || absent_.contains(group.first);
+  });
+  // Without --replace the group stays, because a removal could discard a write that has just come.
+  const bool may_remove = plan.origin.empty();
+  if (!may_remove) {
+    plan.ids.insert(others.begin(), others.end());
+    std::erase_if(others, [&](const auto& group) { return !awaits_data(group.first, plan); });
+  }
+  if (loop_.is_stopped()) return "the node is stopping";
+  if (!plan.allows_failures && !plan.failed.empty()) return plan.failed.begin()->second;
+  const auto wait = [this] { return pause(); };
+  auto failed = may_remove ? remove_other_tenants(*node_, others, wait)
+                           : revoke_other_tenants(*node_, others, wait);
+  if (!failed) return failed.error().message;
+  plan.failed.merge(*failed);
+  return {};
+}
+
 std::string restorer::create_missing(const codec::backup_head& head,
-                                     const std::vector<std::string>& of_kinds, restore_plan& plan) {
+                                     std::vector<codec::backup_group> of_kinds,
+                                     restore_plan& plan) {
   if (auto why = check_not_resharded(*node_, wanted_.groups); !why.empty()) return why;
   auto why =
       register_apps(*node_, worker_apps_in(head.apps, wanted_.groups), [this] { return pause(); });
   if (why.code != error_code::ok) return std::move(why.message);
   why = restore_layouts(*node_, wanted_.apps, wanted_.groups);
   if (why.code != error_code::ok) return std::move(why.message);
+  if (auto rejected = end_other_tenants(of_kinds, plan); !rejected.empty()) return rejected;
+  std::erase_if(of_kinds, [&](const auto& group) { return plan.failed.contains(group.name); });
   auto failed = create_groups(*node_, head.apps, of_kinds, absent_, [this](std::size_t created) {
     {
       const std::lock_guard lock(guard_);
@@ -632,7 +680,8 @@ std::string restorer::plan_here(const std::vector<codec::backup_group>& groups,
   const auto cluster = node_->inside().cluster->snapshot();
   const auto reached = reached_nodes(*node_);
   std::vector<restored_group> inseparable;
-  for (auto id = ids.begin(); const auto& [name, index, term] : groups) {
+  for (auto id = ids.begin(); const auto& saved : groups) {
+    const auto& name = saved.name;
     const auto* const now = placement::lookup(statuses, *id);
     const bool is_of_kind = plan.ids.contains(name);
     const auto* const record = is_of_kind ? placement::lookup(cluster->groups, *id) : nullptr;
@@ -658,7 +707,8 @@ std::string restorer::plan_here(const std::vector<codec::backup_group>& groups,
       continue;
     }
     const auto started = record != nullptr ? record->started.index : raft::log_index{};
-    restored_group wanted{name, index_beyond(std::max({index, now->core.last, started}), now_ms),
+    restored_group wanted{name,
+                          index_beyond(std::max({saved.index, now->core.last, started}), now_ms),
                           now->core.peers.voters};
     if (is_independent && !has_majority_among(wanted.voters, reached)) {
       plan.failed[name] = missing_voter({wanted}, reached);

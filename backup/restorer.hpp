@@ -142,8 +142,15 @@ class restorer {
       restore_plan& plan);
   /// Empty, or why the backup is rejected.
   [[nodiscard]] std::string create_missing(const codec::backup_head& head,
-                                           const std::vector<std::string>& of_kinds,
+                                           std::vector<codec::backup_group> of_kinds,
                                            restore_plan& plan);
+  /// Whether the group is empty, and no earlier attempt has restored it. It fails in `plan` if it
+  /// has other data, or if that is unknown.
+  [[nodiscard]] bool awaits_data(const std::string& group, restore_plan& plan);
+  /// Ends the permissions of the groups that only have the name of a saved one. Notes in `plan`
+  /// those that fail, and the IDs of those that stay. Empty, or why the backup is rejected.
+  [[nodiscard]] std::string end_other_tenants(const std::vector<codec::backup_group>& of_kinds,
+                                              restore_plan& plan);
   [[nodiscard]] raft::expected<restore_plan, std::string> make_plan();
   [[nodiscard]] std::map<raft::group_id, group_status> settled_statuses(
       std::vector<raft::group_id> ids);

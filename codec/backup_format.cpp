@@ -128,7 +128,7 @@ kind_layout take_layout(backup_fields& fields) {
 std::uint32_t version_for(const backup_head& head) {
   const auto has_layout = [](const backup_app& app) { return app.layout != kind_layout{}; };
   if (std::ranges::any_of(head.apps, has_layout)) return 5;
-  if (std::ranges::any_of(head.apps, &backup_app::is_kind)) return 4;
+  if (std::ranges::any_of(head.apps, &backup_app::is_kind)) return head.has_ids ? 5 : 4;
   if (head.level != 0) return 3;
   return head.apps.empty() ? 1 : 2;
 }
@@ -180,7 +180,7 @@ std::optional<std::string> backup_writer::part(const std::string& group, std::st
   const auto second = fields.number<std::uint64_t>();
   if (!fields.ok() || !fields.is_over()) return std::nullopt;
   if (kind == kind_group) {
-    seen.group = {group, raft::log_index{first}, raft::term{second}};
+    seen.group = {group, raft::log_index{first}, raft::term{second}, seen.group.id};
     return begin_group(seen.group);
   }
   if (kind != kind_group_end) return std::nullopt;
@@ -201,6 +201,7 @@ std::string backup_writer::begin(const backup_head& head) {
     add_text(body, group);
   }
   const auto version = version_for(head);
+  has_ids_ = version >= 5;
   if (version >= 2) add_number(body, static_cast<std::uint32_t>(head.apps.size()));
   for (const auto& app : head.apps) {
     add_text(body, app.name);
@@ -223,6 +224,10 @@ std::string backup_writer::begin_group(const backup_group& group) {
   add_text(body, group.name);
   add_number(body, group.index.value());
   add_number(body, group.term.value());
+  if (has_ids_) {
+    add_number(body, group.id.value());
+    add_number(body, static_cast<std::uint8_t>(group.is_copy ? 1 : 0));
+  }
   return frame(kind_group, body);
 }
 
@@ -327,6 +332,7 @@ backup_reader::understood<backup_head> backup_reader::begin() {
     head_.apps.push_back(std::move(app));
   }
   if (version >= 3) head_.level = fields.number<std::uint32_t>();
+  head_.has_ids = version >= 5;
   const bool fits = first->kind == kind_begin && fields.ok() && fields.is_over() &&
                     groups <= backup_groups_max && head_.cluster.size() <= backup_text_bytes_max &&
                     head_.apps.size() == apps && version == version_for(head_) &&
@@ -360,6 +366,10 @@ backup_reader::understood<std::optional<backup_group>> backup_reader::next_group
   group.name = fields.text();
   group.index = raft::log_index{fields.number<std::uint64_t>()};
   group.term = raft::term{fields.number<std::uint64_t>()};
+  if (head_.has_ids) {
+    group.id = raft::group_id{fields.number<std::uint64_t>()};
+    group.is_copy = fields.number<std::uint8_t>() != 0;
+  }
   const bool fits = next->kind == kind_group && fields.ok() && fields.is_over() &&
                     groups_ < head_.groups.size() && group.name == head_.groups[groups_];
   if (!fits) {

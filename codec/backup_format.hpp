@@ -16,8 +16,9 @@
 
 namespace troupe::codec {
 
-/// The newest version, for backups with a kind that has a `layout`. Others have version 4 if they
-/// have a kind, 3 if they have a `level`, 2 if they have apps of several shards, and otherwise 1.
+/// The newest version, for backups of kinds with `has_ids` or a `layout`. Others have version 4 if
+/// they have a kind, 3 if they have a `level`, 2 if they have apps of several shards, and
+/// otherwise 1.
 constexpr std::uint32_t backup_version = 5;
 /// From this feature level on, a backup needs a cluster that has its level.
 constexpr std::uint32_t backup_level_min = 3;
@@ -47,6 +48,7 @@ struct backup_head {
   std::vector<std::string> unregistered{};  ///< those of `groups` that had no processor
   std::vector<backup_app> apps{};
   std::uint32_t level = 0;  ///< the cluster's feature level; 0 if it was below backup_level_min
+  bool has_ids = false;     ///< the groups of kinds have their `id`; from level 8
   friend bool operator==(const backup_head&, const backup_head&) = default;
 };
 
@@ -68,6 +70,8 @@ struct backup_group {
   std::string name;
   raft::log_index index;
   raft::term term;
+  raft::group_id id{};   ///< of the saved group of a kind; none if the backup does not record it
+  bool is_copy = false;  ///< the group with that `id` had another name
   friend bool operator==(const backup_group&, const backup_group&) = default;
 };
 
@@ -105,6 +109,7 @@ struct backup_part {
 class backup_writer {
  public:
   /// Calls the function below that fits a part of the group's export. None if it is malformed.
+  /// An export has no ID, so the caller sets `seen.group.id` before the first part.
   std::optional<std::string> part(const std::string& group, std::string_view bytes,
                                   backup_part& seen);
 
@@ -119,6 +124,7 @@ class backup_writer {
   std::string frame(char kind, std::string_view body);
   std::uint64_t last_ = 0;  ///< checksum of the previous frame
   std::uint32_t groups_ = 0;
+  bool has_ids_ = false;
 };
 
 /// Reads a backup sequentially, and reports the first error with its offset. Must not be used after

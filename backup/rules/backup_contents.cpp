@@ -54,9 +54,8 @@ void add_kind(const backup_survey& survey, codec::backup_app kind, backup_select
   }
   if (kind.is_partial && head.groups.size() == before) return;
   // A release that the cluster can still return to must be able to read the file.
-  if (!codec::supports(codec::group_level{survey.level}, codec::feature::saved_layouts)) {
-    kind.layout = {};
-  }
+  head.has_ids = codec::supports(codec::group_level{survey.level}, codec::feature::saved_layouts);
+  if (!head.has_ids) kind.layout = {};
   head.apps.push_back(std::move(kind));
   head.level = std::max(head.level, static_cast<std::uint32_t>(codec::feature::kinds));
 }

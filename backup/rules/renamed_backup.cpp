@@ -81,7 +81,7 @@ std::string renamed_backup::next_frames() {
     return {};
   }
   is_in_group_ = true;
-  return writer_.begin_group({new_name_, (*next)->index, (*next)->term});
+  return writer_.begin_group({new_name_, (*next)->index, (*next)->term, (*next)->id, true});
 }
 
 }  // namespace troupe::groups

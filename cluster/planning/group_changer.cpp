@@ -77,6 +77,12 @@ error name_is_taken(const std::string& group) {
   return {error_code::duplicate_group, "group '" + group + "' already exists", {}};
 }
 
+raft::group_id draw_id_for(const codec::catalog_request& creation) {
+  const auto saved = codec::split_exact_name(creation.name).id;
+  if (!saved.is_none()) return id_for_restore(saved, draw_group_id());
+  return creation.key.empty() ? draw_group_id() : id_for_creation(creation.key, draw_group_id());
+}
+
 const char* activity_of(const group_change& change) {
   if (change.is(catalog_action::place)) return "placing kind '";
   return change.is(catalog_action::remove) ? "removing group '" : "creating group '";
@@ -326,8 +332,7 @@ class group_changer::changes {
     } else if (change.creates()) {
       auto voters = next_voters(std::string(codec::kind_named_by(group)));
       if (!voters) return pause(group, std::move(voters).error());
-      const auto& key = change.asked.key;
-      const auto id = key.empty() ? draw_group_id() : id_for_creation(key, draw_group_id());
+      const auto id = draw_id_for(change.asked);
       change.proposed.push_back(id);
       command = placement::create_group{group, {id, *std::move(voters)}, change.asked.is_restored};
     }

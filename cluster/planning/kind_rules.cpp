@@ -12,6 +12,13 @@
 namespace troupe::groups {
 namespace {
 
+constexpr std::uint64_t id_low_half = UINT32_MAX;
+
+/// The half of an ID that is random also with an idempotency key. IDs 0 and 1 are reserved.
+std::uint64_t salt_of(raft::group_id id) {
+  return std::max<std::uint64_t>(id.value() & id_low_half, 2);
+}
+
 group_step waiting_step(std::string why, raft::group_id removing = {}) {
   return {group_step::action::wait, {error_code::no_leader, std::move(why), {}}, removing};
 }
@@ -104,7 +111,7 @@ error check_catalog_request(const codec::catalog_request& request) {
   const bool is_placing = request.action == codec::catalog_action::place;
   if (request.action != codec::catalog_action::list && !is_placing) {
     const auto [name, id] = codec::split_exact_name(request.name);
-    if (!id.is_none() && codec::is_creation(request.action)) {
+    if (!id.is_none() && codec::is_creation(request.action) && !request.is_restored) {
       return invalid(quoted + " has an ID, but the cluster chooses that of a new group");
     }
     if (request.key.size() > codec::creation_key_bytes_max) {
@@ -147,15 +154,21 @@ group_step next_creation_step(const placement::directory& state, const std::stri
 }
 
 raft::group_id id_for_creation(std::string_view key, raft::group_id random) {
-  constexpr std::uint64_t low_half = UINT32_MAX;
-  // IDs 0 and 1 are reserved.
-  const auto salt = std::max<std::uint64_t>(random.value() & low_half, 2);
+  const auto salt = salt_of(random);
   const auto hash = codec::group_id_of(std::to_string(salt).append(":").append(key)).value();
-  return raft::group_id{(hash & ~low_half) | salt};
+  return raft::group_id{(hash & ~id_low_half) | salt};
 }
 
 bool has_creation_key(raft::group_id id, std::string_view key) {
   return id_for_creation(key, id) == id;
+}
+
+raft::group_id id_for_restore(raft::group_id saved, raft::group_id random) {
+  return raft::group_id{(random.value() & ~id_low_half) | salt_of(saved)};
+}
+
+bool is_same_tenant(raft::group_id one, raft::group_id other) {
+  return salt_of(one) == salt_of(other);
 }
 
 group_step next_removal_step(const placement::directory& state, const std::string& group,

@@ -13,7 +13,8 @@
 
 namespace troupe::groups {
 
-/// Error: invalid_argument.
+/// A creation has an exact name only if it `is_restored`: that of the saved group, for
+/// id_for_restore(). Error: invalid_argument.
 error check_catalog_request(const codec::catalog_request& request);
 
 struct group_step {
@@ -40,6 +41,13 @@ group_step next_creation_step(const placement::directory& state, const std::stri
 raft::group_id id_for_creation(std::string_view key, raft::group_id random);
 /// True for one in 2^32 of the groups that were created with another key.
 bool has_creation_key(raft::group_id id, std::string_view key);
+
+/// The ID of a group that a restore creates in place of `saved`. IDs are never used again, so it
+/// keeps only the random half of that ID, and takes the other half from `random`.
+raft::group_id id_for_restore(raft::group_id saved, raft::group_id random);
+/// Whether the two are one group, or are linked by any number of restores. True for one in 2^32 of
+/// the other pairs.
+bool is_same_tenant(raft::group_id one, raft::group_id other);
 
 /// `removing` is that of the previous step, or none at first. It keeps a removal that is repeated
 /// from reaching a later group of the same name. `only`, unless none, is the ID that the caller has

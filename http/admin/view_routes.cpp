@@ -63,6 +63,7 @@ response export_groups(durable::app_views& views, const blocking_request& r) {
     body["groups"].push_back({{"outcome", name_of(group.outcome)},
                               {"message", group.message},
                               {"parts", std::move(parts)}});
+    if (!group.id.is_none()) body["groups"].back()["id"] = to_string(group.id);
   }
   return json_answer(body);
 }

@@ -155,6 +155,13 @@ TEST_CASE("a job's report counts every group, and names only a few") {
   CHECK(report.groups(job_outcome::failed).size() == 20);
 }
 
+TEST_CASE("a backup records the IDs of a kind's groups only from level 8") {
+  auto survey = mixed_cluster();
+  CHECK_FALSE(backup_contents(survey, {}).value().has_ids);
+  survey.level = 8;
+  CHECK(backup_contents(survey, {}).value().has_ids);
+}
+
 TEST_CASE("a renamed group keeps its data and version, but not its sessions") {
   const auto file = backup_of(backup_contents(mixed_cluster(), {}).value());
   renamed_backup renamed(bytes_of(file), "tenant:a", "tenant:copy");

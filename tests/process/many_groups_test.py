@@ -35,6 +35,10 @@ def frames_of(path):
     return frames
 
 
+def name_in(group_frame):
+    return group_frame[4:4 + struct.unpack_from(">I", group_frame)[0]].decode()
+
+
 def records_in(body):
     while body:
         key_end = 5 + struct.unpack_from(">I", body, 1)[0]
@@ -51,7 +55,7 @@ def add_record(path, group, record):
     frames, records = [], None
     for kind, body in frames_of(path):
         if kind == b"g":
-            records = [record] if body[4:-16] == group.encode() else None
+            records = [record] if name_in(body) == group else None
         elif records and kind == b"r":
             records += records_in(body)
             continue
@@ -427,12 +431,13 @@ class CommandAndLibrary(ManyGroupsCase):
 
     @staticmethod
     def contents(path):
-        """The head without its time, and each group with its hash. Holds change the shards."""
+        """The head without its time, and each group's hash and ID. Holds change the shards."""
         head, *frames = frames_of(path)
-        names = [body[4:-16].decode() for kind, body in frames if kind == b"g"]
+        names = [name_in(body) for kind, body in frames if kind == b"g"]
         ends = [body for kind, body in frames if kind == b"e"]
-        return head[1][8:], [(name, end[:8] if name.startswith(("sums:", "crm:")) else end)
-                             for name, end in zip(names, ends)]
+        ids = [body[-9:] for kind, body in frames if kind == b"g"]
+        return head[1][8:], [(name, end[:8] if name.startswith(("sums:", "crm:")) else end + its_id)
+                             for name, end, its_id in zip(names, ends, ids)]
 
     def test_both_save_the_same_groups(self):
         cluster = self.mixed_cluster(placed=False)

@@ -4,6 +4,7 @@ import concurrent.futures
 import contextlib
 import http.server
 import json
+import pathlib
 import re
 import threading
 import unittest
@@ -18,9 +19,9 @@ from waiting import wait_until
 ACME = "tenant:acme"
 
 
-class PermissionsTest(KindsCase):
-    def secure(self, size=1):
-        self.cluster = self.start(size, AUTH)
+class SecuredCase(KindsCase):
+    def secure(self, size=1, flags=()):
+        self.cluster = self.start(size, (*AUTH, *flags))
         self.ctl(self.cluster, "user", "first-admin", stdin=b"secret\n")
         self.root = self.ctl(self.cluster, "login", "nacos", stdin=b"secret\n")
 
@@ -41,6 +42,8 @@ class PermissionsTest(KindsCase):
                         {"Authorization": "Bearer " + token}).status
                 for method, path, body in (("GET", "/query", None), ("POST", "/command", "note"))]
 
+
+class PermissionsTest(SecuredCase):
     def test_only_permissions_that_name_the_removed_group_end(self):
         self.secure()
         early = self.service("early", ACME)
@@ -121,6 +124,126 @@ class PermissionsTest(KindsCase):
         wait_until(lambda: self.statuses(self.root, node=behind) == [200, 200],
                    "the node knows the next group")
         self.assertEqual(self.statuses(former, node=behind), [503, 503])
+
+
+class RestoresTest(SecuredCase):
+    def sign_up(self, customer, group=ACME, note=True):
+        self.admin("group", "create", group)
+        if note:
+            self.admin("group", "call", group, customer)
+        return self.service(customer, group)
+
+    def save(self, name):
+        path = f"{self.cluster.directory}/{name}"
+        self.admin("backup", path, "--group", "tenant")
+        return path
+
+    def assert_replaced_tenants_lose_their_permissions(self):
+        self.sign_up("first")
+        bystander = self.sign_up("bystander", "tenant:other")
+        wide = self.service("wide", "tenant:*")
+        of_first = self.save("first")
+        self.admin("group", "remove", ACME)
+        second = self.sign_up("second")
+        of_second = self.save("second")
+        exact = self.admin("group", "id", ACME)
+
+        self.admin("restore", of_first, "--replace")
+        self.assertEqual(self.admin("group", "query", ACME), "first")
+        self.assertEqual(self.statuses(second), [403, 403])
+        self.assertEqual(self.statuses(self.root, exact), [404, 404])
+        self.assertEqual(self.statuses(wide) + self.statuses(bystander, "tenant:other"), [200] * 4)
+
+        returned = self.service("returned", ACME)
+        for backup in (of_first, self.save("later"), of_first):
+            self.admin("restore", backup, "--replace")
+            self.assertEqual(self.statuses(returned), [200, 200])
+        self.admin("restore", of_second, "--replace")
+        self.assertEqual(self.admin("group", "query", ACME), "second")
+        self.assertEqual(self.statuses(returned), [403, 403])
+
+    def test_only_a_group_of_another_tenant_loses_its_permissions(self):
+        self.secure()
+        self.assert_replaced_tenants_lose_their_permissions()
+
+    def test_only_a_group_of_another_tenant_loses_its_permissions_with_placement(self):
+        self.secure(4)
+        self.admin("placement", "enable")
+        self.assert_replaced_tenants_lose_their_permissions()
+
+    def test_an_empty_group_of_another_tenant_loses_them_once_without_replace(self):
+        self.secure(3)
+        self.sign_up("first")
+        backup = self.save("first")
+        self.admin("group", "remove", ACME)
+        second = self.sign_up("second", note=False)
+        self.admin("restore", backup)
+        self.assertEqual(self.admin("group", "query", ACME), "first")
+        self.assertEqual(self.statuses(second), [403, 403])
+        returned = self.service("returned", ACME)
+        for node in self.cluster.nodes:
+            done = ctl(node.http_address, "--token", self.root, "restore", backup)
+            self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertEqual(self.statuses(returned), [200, 200])
+
+    def test_a_tenant_that_cannot_be_replaced_keeps_its_data_and_permissions(self):
+        self.secure(3)
+        self.admin("placement", "enable")
+        self.sign_up("first")
+        backup = self.save("first")
+        self.admin("group", "remove", ACME)
+        second = self.sign_up("second")
+        self.assertIn("has data already", self.admin("restore", backup, code=1))
+        self.admin("placement", "pause")
+        self.assertIn("placement resume", self.admin("restore", backup, "--replace", code=3))
+        self.assertEqual(self.admin("group", "query", ACME), "second")
+        self.assertEqual(self.statuses(second), [200, 200])
+
+    def test_a_tenant_keeps_them_in_a_new_cluster_with_any_backup_of_a_series(self):
+        self.secure()
+        self.sign_up("first")
+        series = pathlib.Path(self.cluster.directory, "series")
+        for _ in range(2):
+            self.admin("backup", str(series), "--keep", "2")
+        older, newer = map(str, sorted(series.glob("*.backup")))
+        self.secure()
+        self.admin("restore", newer, "--group", "tenant")
+        own = self.service("own", ACME)
+        self.admin("restore", older, "--group", "tenant", "--replace")
+        self.assertEqual(self.statuses(own), [200, 200])
+        self.admin("group", "remove", ACME)
+        second = self.sign_up("second")
+        self.admin("restore", newer, "--group", "tenant", "--replace")
+        self.assertEqual(self.statuses(second), [403, 403])
+
+    def test_each_copy_is_a_tenant_of_its_own(self):
+        self.secure()
+        self.sign_up("original", "tenant:template")
+        copy = ("restore", self.save("template"), "--group", "tenant:template", "--as", ACME,
+                "--replace")
+        former = self.sign_up("former")
+        self.admin(*copy)
+        self.assertEqual(self.statuses(former), [403, 403])
+        first = self.service("first", ACME)
+        self.admin(*copy)
+        self.assertEqual(self.statuses(first), [200, 200])
+        of_first = self.save("first")
+        self.admin("group", "remove", ACME)
+        self.admin(*copy)
+        second = self.service("second", ACME)
+        self.admin("restore", of_first, "--replace")
+        self.assertEqual(self.statuses(second), [403, 403])
+
+    def test_a_backup_of_level_7_has_no_ids_and_revokes_nothing(self):
+        self.secure(flags=("--level-max", "7"))
+        self.sign_up("first")
+        backup = self.save("first")
+        self.assertEqual(pathlib.Path(backup).read_bytes()[8:12], b"\0\0\0\4")
+        self.secure()
+        own = self.sign_up("own")
+        self.admin("restore", backup, "--replace")
+        self.assertEqual(self.admin("group", "query", ACME), "first")
+        self.assertEqual(self.statuses(own), [200, 200])
 
 
 @contextlib.contextmanager

@@ -9,6 +9,7 @@
 #include "codec/base64.hpp"
 #include "codec/bounded_json.hpp"
 #include "codec/group_name.hpp"
+#include "http/wire/text_forms.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -22,6 +23,7 @@ exported_batch batch_in(session& s, const nlohmann::json& body) {
     group.outcome =
         std::min(groups::job_outcome::failed, static_cast<groups::job_outcome>(position));
     group.message = cell(shown.at("message"));
+    group.id = raft::group_id{http::parse_number(shown.value("id", ""), 0, UINT64_MAX).value_or(0)};
     for (const std::string part : shown.at("parts")) {
       group.parts.push_back(codec::from_base64(part).value_or(""));
     }

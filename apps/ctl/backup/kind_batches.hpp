@@ -17,6 +17,7 @@ struct exported_group {
   groups::job_outcome outcome = groups::job_outcome::done;
   std::string message{};             ///< the warning, or the cause of the failure
   std::vector<std::string> parts{};  ///< the first ones; the view has the others
+  raft::group_id id{};               ///< of a kind's group, unless the node is of release 0.6.0
 
   [[nodiscard]] bool has_state() const {
     return outcome == groups::job_outcome::done || outcome == groups::job_outcome::warned;

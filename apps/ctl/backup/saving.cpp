@@ -196,7 +196,7 @@ class backup_run {
       return save_from(group, first.group.index.value(), has_source);
     }
     has_source = true;
-    auto done = save_shard(group, batch->view.get(), 0, pinned.parts);
+    auto done = save_shard(group, batch->view.get(), 0, pinned);
     if (done) of_others_.add(group, pinned.outcome, pinned.message);
     return done;
   }
@@ -258,7 +258,7 @@ class backup_run {
   outcome save_of_kind(const std::string& group, exported_group exported, app_view* view,
                        std::uint32_t shard) {
     const auto before = current();
-    auto done = exported.has_state() ? save_shard(group, view, shard, exported.parts) : outcome();
+    auto done = exported.has_state() ? save_shard(group, view, shard, exported) : outcome();
     if (!done) {
       if (!go_back_to(before)) return done;
       if (++failed_reads_ < groups::group_reads_max) return {};
@@ -278,9 +278,9 @@ class backup_run {
   }
 
   outcome save_shard(const std::string& group, app_view* view, std::uint32_t shard,
-                     const std::vector<std::string>& first_parts = {}) {
-    return save_parts(group, [&](std::uint64_t number) -> bytes_result {
-      if (number < first_parts.size()) return first_parts[number];
+                     const exported_group& exported = {}) {
+    return save_parts(group, exported.id, [&](std::uint64_t number) -> bytes_result {
+      if (number < exported.parts.size()) return exported.parts[number];
       if (view == nullptr) return std::string();  // reported as malformed
       view->keep();
       for (const auto& each : wanted_.plan.views) each->keep();
@@ -291,11 +291,12 @@ class backup_run {
     });
   }
 
-  outcome save_parts(const std::string& group,
+  outcome save_parts(const std::string& group, raft::group_id id,
                      const std::function<bytes_result(std::uint64_t number)>& fetch_part) {
     saved_.push_back({{group, {}, {}}});
     show_progress();
     codec::backup_part seen;
+    seen.group.id = id;
     for (std::uint64_t number = 0; !seen.is_last; ++number) {
       const auto part = fetch_part(number);
       if (!part) return raft::unexpected<failure>(part.error());
@@ -315,7 +316,7 @@ class backup_run {
       return raft::unexpected<failure>(copy.error());
     }
     const auto target = "/admin/v1/copies/" + http::percent_encode(*copy);
-    auto done = save_parts(group, [&](std::uint64_t number) {
+    auto done = save_parts(group, {}, [&](std::uint64_t number) {
       return fetch(endpoint, {"GET", target + "?part=" + std::to_string(number), {}, {}});
     });
     // If this fails, the export expires on the node.
