@@ -5,6 +5,7 @@
 #include <array>
 
 #include "actors/recent_events.hpp"
+#include "codec/group_name.hpp"
 #include "http/access/access_routes.hpp"
 #include "http/access/access_services.hpp"
 #include "http/access/split_token.hpp"
@@ -20,6 +21,7 @@
 #include "processors/configuration/account_messages.hpp"
 #include "processors/configuration/narrow_actions.hpp"
 #include "processors/wildcard.hpp"
+#include "troupe/kinds.hpp"
 
 namespace troupe::http {
 
@@ -152,6 +154,9 @@ class account_api : public std::enable_shared_from_this<account_api> {
   void propose(const exchange_ptr& call, const auth::command& c, response done) const;
   void propose_user(const exchange_ptr& call, std::string_view verb, const std::string& user,
                     const std::string& password, response done) const;
+  /// A resource with a group's exact name stands for its plain name, while that group exists.
+  void propose_permission(const exchange_ptr& call, std::string_view verb,
+                          const naming_parameters& p, response done) const;
   [[nodiscard]] response logged_in(const credential& checked, bool is_split) const;
 
   view_ptr view_;
@@ -450,6 +455,31 @@ void account_api::search_roles(const exchange_ptr& call, const naming_parameters
   call->respond(json_answer(json(found)));
 }
 
+void account_api::propose_permission(const exchange_ptr& call, std::string_view verb,
+                                     const naming_parameters& p, response done) const {
+  const auto change = [self = shared_from_this(), call, verb, role = p.text("role"),
+                       action = p.text("action"),
+                       done = std::move(done)](const std::string& resource) {
+    self->propose(call, auth::permission_command{verb, {role, resource, action}}, done);
+  };
+  const auto resource = p.text("resource");
+  const std::string prefix(auth::group_resource_prefix);
+  const auto group = resource.starts_with(prefix) ? resource.substr(prefix.size()) : std::string();
+  const auto [name, id] = codec::split_exact_name(group);
+  if (id.is_none()) return change(resource);
+  const auto catalog = std::dynamic_pointer_cast<group_catalog>(view_);
+  if (!catalog) return call->respond(caused_by(404, "resource: there is no group " + group));
+  const auto proceed = [call, change, plain = prefix + std::string(name)](const error& why) {
+    if (why.code == error_code::ok) return change(plain);
+    const bool is_gone = why.code == error_code::unknown_group;
+    call->respond(caused_by(is_gone ? 404 : 503, "resource: " + why.message));
+  };
+  catalog->find_group(
+      group, query_options{}.timeout, [call, proceed](const group_catalog::identified& found) {
+        call->post([proceed, why = found ? error{} : found.error()] { proceed(why); });
+      });
+}
+
 void account_api::add_permission(const exchange_ptr& call, const naming_parameters& p) {
   const auto role = p.text("role");
   const auto resource = p.text("resource");
@@ -463,17 +493,13 @@ void account_api::add_permission(const exchange_ptr& call, const naming_paramete
     return call->respond(caused_by(400, "resource: must be namespace:group:name, as in dev:*:*"));
   }
   if (auto bad = check_action(resource, action)) return call->respond(*bad);
-  propose(call, auth::permission_command{auth::verb_permission_add, {role, resource, action}},
-          rest_result_ok("add permission ok!"));
+  propose_permission(call, auth::verb_permission_add, p, rest_result_ok("add permission ok!"));
 }
 
 void account_api::remove_permission(const exchange_ptr& call, const naming_parameters& p) {
-  const auto role = p.text("role");
-  const auto resource = p.text("resource");
-  const auto action = p.text("action");
-  if (auto bad = check_action(resource, action)) return call->respond(*bad);
-  propose(call, auth::permission_command{auth::verb_permission_remove, {role, resource, action}},
-          rest_result_ok("delete permission ok!"));
+  if (auto bad = check_action(p.text("resource"), p.text("action"))) return call->respond(*bad);
+  propose_permission(call, auth::verb_permission_remove, p,
+                     rest_result_ok("delete permission ok!"));
 }
 
 void account_api::list_permissions(const exchange_ptr& call, const naming_parameters& p) {

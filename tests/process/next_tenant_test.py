@@ -71,6 +71,31 @@ class PermissionsTest(SecuredCase):
         self.admin("group", "remove", exact, code=1)
         self.assertEqual(self.statuses(following), [200, 200])
 
+    def test_a_grant_by_exact_name_applies_only_while_that_group_exists(self):
+        self.secure(3)
+        self.admin("group", "create", ACME)
+        exact = self.admin("group", "id", ACME)
+        own = self.service("own", exact)
+        self.assertEqual(self.statuses(own) + self.statuses(own, exact), [200] * 4)
+
+        def change(method, node):
+            target = f"/nacos/v1/auth/permissions?role=own&action=query&resource=@group:{exact}"
+            return request(node, method, target, None,
+                           {"Authorization": "Bearer " + self.root}).status
+
+        first = self.cluster.nodes[0]
+        self.assertEqual([change("POST", first), change("DELETE", first)], [200, 200])
+        self.assertEqual(self.statuses(own), [403, 200])
+        self.admin("group", "remove", exact)
+        self.assertEqual(change("POST", first), 404)
+        self.admin("group", "create", ACME)
+        self.assertEqual([change("POST", node) for node in self.cluster.nodes], [404] * 3)
+        self.assertEqual(self.statuses(own), [403, 403])
+        self.admin("permission", "grant", "own", "@group:" + exact, "query", code=1)
+        self.admin("permission", "grant", "own", "@group:" + ACME, "query")
+        self.assertEqual(change("DELETE", first), 404)
+        self.assertEqual(self.statuses(own), [200, 403])
+
     def test_removing_the_kind_ends_them_but_a_rejected_removal_does_not(self):
         self.secure()
         self.admin("group", "create", ACME)
