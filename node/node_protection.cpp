@@ -93,8 +93,9 @@ std::optional<start_failure> node_protection::open(bool has_history) {
                          "node_options::identity_secret leaves clients unchecked; set "
                          "node_options::check_client, or node_options::turned_off.auth_clients"};
   }
-  const auto stored = read_sealed(path_, protection_file, decode_protection,
-                                  "check the settings for authentication and TLS, then remove it");
+  const auto stored =
+      read_sealed(path_, protection_file, decode_protection,
+                  "check the settings for authentication and TLS, then remove it and restart");
   if (!stored) return start_failure{"data-dir", stored.error()};
   // Without a record, nothing shows that the cluster has ever been open.
   const unsigned had = stored->value_or(had_all_proofs);

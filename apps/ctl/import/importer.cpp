@@ -103,8 +103,9 @@ class importer {
     marks_.load(found_);
     for (const auto& [which, r] : wanted_.items) {
       const auto found = found_.items.find(which);
-      if (found != found_.items.end() && found->second.compared == r.compared)
+      if (found != found_.items.end() && found->second.compared == r.compared) {
         marks_.set(which, &r);
+      }
     }
     store_marks();
   }
