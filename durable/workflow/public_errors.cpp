@@ -38,15 +38,23 @@ std::string with_changed_members(std::string_view encoded, const auto& change) {
   }
 }
 
+/// Keeps the attempt's number, by which the console finds the steps that are failing.
+std::string public_attempt(std::string_view text) {
+  constexpr std::string_view word = "attempt ";
+  const auto end = text.starts_with(word) ? text.find_first_not_of("0123456789", word.size()) : 0;
+  const bool has_number = end > word.size() && end < text.size() && text[end] == ' ';
+  auto shown = has_number ? std::string(text.substr(0, end)) + " failed"
+                          : std::string("the step has not succeeded");
+  return shown.append(withheld_cause);
+}
+
 std::string public_step(std::string_view encoded) {
   return with_changed_members(encoded, [](encoded_members& step) {
     const auto text = text_member(step, "error");
     if (text.empty() || text.starts_with("it waits for the limit ")) return;
     // Any other step has the error of an attempt, without a phrase before it.
     const bool has_failed = text_member(step, "state") == name_of(step_state::failed);
-    step["error"] =
-        encode_value(has_failed ? public_text(text)
-                                : "the step has not succeeded" + std::string(withheld_cause));
+    step["error"] = encode_value(has_failed ? public_text(text) : public_attempt(text));
   });
 }
 

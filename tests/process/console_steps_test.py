@@ -50,7 +50,7 @@ class StepsCase(actors.ActorsCase):
         for page in (f"runs/{self.app}/order", f"run/{self.app}/order/a"):
             self.go(page)
             self.browser.reload()
-            self.browser.wait_text("td .why", "attempt 1 failed: down")
+            self.browser.wait_text("td .why", "attempt 1 failed; only operators can see the cause")
             self.assertNotIn(label("run.retryNow"), self.browser.text("main"))
 
 
