@@ -4,6 +4,8 @@
 #include <set>
 #include <utility>
 
+#include "cluster/planning/kind_rules.hpp"
+
 namespace troupe::groups {
 namespace {
 
@@ -86,8 +88,9 @@ std::vector<placement::command> commands_after_rescue(
   for (const auto& [name, nodes] : remains.without_survivors) {
     if (!recreated.contains(name)) continue;
     const auto& old = state.groups.at(state.group_ids.at(name));
+    const auto id = state.is_kind(old.app) ? id_for_restore(old.id, new_id()) : new_id();
     commands.emplace_back(placement::recreate_shard{
-        old.id, {new_id(), voters_of_recreated(state, old.app, reached, commands.size())}});
+        old.id, {id, voters_of_recreated(state, old.app, reached, commands.size())}});
   }
   return commands;
 }

@@ -129,7 +129,15 @@ std::string obstacle_to_replacing(const placement::directory& state,
     return missing_voter({{group.name, {}, group.desired.voters}}, reached);
   }
   const auto cannot = "group " + group.name + " is not the saved one, and cannot be replaced: ";
-  if (!is_added_by_a_node(state, group.app)) return cannot + "no node has added its kind";
+  placement::node_list hosts;
+  for (const auto& [id, record] : state.nodes) {
+    const bool is_usable = placement::has(reached, id) && !record.is_draining;
+    if (is_usable && record.can_host(state.apps.at(group.app))) hosts.push_back(id);
+  }
+  if (placement::capacity_for(state.layout_of(group.app), state, hosts) <
+      placement::hosts_needed(state, group.app)) {
+    return cannot + "too few running nodes can hold its kind";
+  }
   if (state.mode != placement::placement_mode::paused) return {};
   return cannot + "placement is paused; run troupectl placement resume";
 }

@@ -606,6 +606,25 @@ bool restorer::awaits_data(const std::string& group, restore_plan& plan) {
   return false;
 }
 
+/// What would reject the plan later, when groups have been removed for it.
+std::string restorer::foreseeable_rejection() {
+  if (auto why = placed_->other_restore(); why.code != error_code::ok) return why.message;
+  if (mode() != placement::placement_mode::disabled) return {};
+  const auto self = node_->inside().facts->self;
+  const std::set<std::string_view> chosen(wanted_.groups.begin(), wanted_.groups.end());
+  std::vector<restored_group> fixed;
+  for (const auto& group : status_now().groups) {
+    if (!chosen.contains(group.name) || !group.available) continue;
+    if (!group.core.peers.is_voter(self)) {
+      return "node " + to_string(self) + " is not a voter of group " + group.name;
+    }
+    if (!codec::is_of_kind(wanted_.apps, group.name)) {
+      fixed.push_back({group.name, {}, group.core.peers.voters});
+    }
+  }
+  return check_voters(fixed);
+}
+
 std::string restorer::end_other_tenants(const std::vector<codec::backup_group>& of_kinds,
                                         restore_plan& plan) {
   auto found = other_tenants(*node_, of_kinds);
@@ -622,6 +641,9 @@ std::string restorer::end_other_tenants(const std::vector<codec::backup_group>& 
   }
   if (loop_.is_stopped()) return "the node is stopping";
   if (!plan.allows_failures && !plan.failed.empty()) return plan.failed.begin()->second;
+  if (may_remove && !others.empty()) {
+    if (auto why = foreseeable_rejection(); !why.empty()) return why;
+  }
   const auto wait = [this] { return pause(); };
   auto failed = may_remove ? remove_other_tenants(*node_, others, wait)
                            : revoke_other_tenants(*node_, others, wait);

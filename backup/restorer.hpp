@@ -147,6 +147,7 @@ class restorer {
   /// Whether the group is empty, and no earlier attempt has restored it. It fails in `plan` if it
   /// has other data, or if that is unknown.
   [[nodiscard]] bool awaits_data(const std::string& group, restore_plan& plan);
+  [[nodiscard]] std::string foreseeable_rejection();
   /// Ends the permissions of the groups that only have the name of a saved one. Notes in `plan`
   /// those that fail, and the IDs of those that stay. Empty, or why the backup is rejected.
   [[nodiscard]] std::string end_other_tenants(const std::vector<codec::backup_group>& of_kinds,

@@ -22,6 +22,15 @@ constexpr counted_keys users{'u'};        // user → record
 constexpr counted_keys bindings{'o'};     // user NUL role → empty
 constexpr counted_keys permissions{'p'};  // role NUL resource NUL action → empty
 
+/// For a removal of a permission that has succeeded.
+bool revokes_for_group(std::string_view bytes) {
+  auto removal = auth::decode_narrow_permission(bytes);
+  if (!removal) removal = std::get<auth::permission_command>(auth::decode_command(bytes).value());
+  const auto resource = removal->permission.resource;
+  return resource.starts_with(auth::group_resource_prefix) &&
+         resource.find('*') == std::string_view::npos;
+}
+
 constexpr std::array<std::string_view, 5> verb_prefixes{
     "USER_", "ROLE_", "PERMISSION_", auth::token_verb_prefix, auth::import_verb_prefix};
 
@@ -123,12 +132,15 @@ reply accounts::apply(const command& entry, persistence::state_batch& batch) {
   }
   const bool had_users = users.count(batch) > 0;
   auto result = change_account(entry, batch);
-  if (has_history && result.success && result.data == done(true).data) {
-    // The salt of the first user's password makes the ID unique.
-    const bool begins = !had_users && users.count(batch) > 0;
-    const auto id = begins ? codec::checksum64(to_string(entry.index), entry.data.view()) | 1U : 0;
-    auth::note_account_change(batch, entry.index, id);
+  if (!has_history || !result.success || result.data != done(true).data) return result;
+  if (verb == auth::verb_permission_remove && revokes_for_group(entry.data.view())) {
+    auth::note_revocation_for_group(batch);
+    return result;
   }
+  // The salt of the first user's password makes the ID unique.
+  const bool begins = !had_users && users.count(batch) > 0;
+  const auto id = begins ? codec::checksum64(to_string(entry.index), entry.data.view()) | 1U : 0;
+  auth::note_account_change(batch, entry.index, id);
   return result;
 }
 

@@ -110,6 +110,11 @@ void note_account_change(persistence::state_batch& batch, raft::log_index index,
   batch.put(history_key, row);
 }
 
+void note_revocation_for_group(persistence::state_batch& batch) {
+  const auto changed = decode_history(batch.get(history_key).value_or("")).changed;
+  note_account_change(batch, raft::log_index{changed + 1}, 0);
+}
+
 persistence::dependent_keys keys_of_accounts() {
   return {{history_key, std::string(1, account_marks_letter), "o", "p", "u"},
           "v",

@@ -3,9 +3,8 @@
 // ended. Independent of commands and of backup files.
 //
 // On disk: do not change.
-//   "a"  → the history's ID and the index of its last change, each 8 bytes big-endian. From
-//   level 8.
-//          Backups have it, so a restored cluster continues the history of the saved one.
+//   "a"  → the history's ID and the index of its last change, each 8 bytes big-endian, from
+//          level 8. Backups have it, so a restored cluster continues the saved one's history.
 //   "vb" → the index of the last restore that went back on request; a cluster record
 //   "vk" → empty, if the last restore kept accounts that differ from the backup's; likewise
 //   "vs" → the saved and the restored index of the last restore that replaced them; likewise
@@ -22,6 +21,11 @@ namespace troupe::processors::auth {
 /// never get an ID, just as their earlier backups have none.
 void note_account_change(persistence::state_batch& batch, raft::log_index index,
                          std::uint64_t new_id);
+
+/// For a permission that names one group. A restore revokes those too, which must not make a
+/// standby's accounts newer than the next backup's. So this advances the history by only one: the
+/// saved cluster has counted each of these revocations as well.
+void note_revocation_for_group(persistence::state_batch& batch);
 
 /// All rows of accounts, and what a restore does to them.
 persistence::dependent_keys keys_of_accounts();

@@ -4,6 +4,7 @@
 #include <catch2/catch.hpp>
 
 #include "cluster/placement/directory/apply.hpp"
+#include "cluster/planning/kind_rules.hpp"
 
 namespace troupe::groups::rescue_plan_test {
 namespace {
@@ -80,6 +81,18 @@ TEST_CASE("rescue plan: a shard without survivors is recreated only on request")
   CHECK(d.state.group_ids.at("bank:1") == group_id{99});
   CHECK(d.voters_of("bank:1") == nodes({1, 2, 3}));
   CHECK(find_remains(d.state, {replica(1, 11, "bank:1", nodes({1}))}).unknown.empty());
+}
+
+TEST_CASE("rescue plan: a kind's group that is recreated stays the same tenant for a restore") {
+  rescued_directory d;
+  d.state.apps.at("bank").shard_count = 0;
+  REQUIRE(d.state.is_kind("bank"));
+  const auto commands =
+      commands_after_rescue(d.state, find_remains(d.state, {}), {nodes({4, 5, 6}), {}, {"bank:1"}},
+                            nodes({1, 2, 3}), [] { return group_id{UINT64_MAX}; });
+  const auto id = std::get<placement::recreate_shard>(commands.at(0)).replacement.id;
+  CHECK(id != group_id{11});
+  CHECK(is_same_tenant(id, group_id{11}));
 }
 
 TEST_CASE("rescue plan: an unknown group is adopted only on request, and never under a used name") {

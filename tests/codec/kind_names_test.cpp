@@ -75,6 +75,7 @@ TEST_CASE("only a backup with a kind has format 4 or 5, and only it may have suc
   head.apps.front().has_zones = true;
   CHECK(read(head).value() == head);
   head.apps.front().layout = {5, {"a", "bc"}, true};
+  head.has_ids = true;
   const auto bytes = backup_writer().begin(head);
   CHECK(bytes.at(11) == 5);
   // The kind's flags, its layout and the level, before the checksum.

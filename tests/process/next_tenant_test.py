@@ -241,6 +241,24 @@ class RestoresTest(SecuredCase):
         self.admin("restore", newer, "--group", "tenant", "--replace")
         self.assertEqual(self.statuses(second), [403, 403])
 
+    def test_a_standby_follows_the_accounts_when_a_name_passes_to_another_tenant(self):
+        self.secure()
+        self.sign_up("first")
+        backups = [f"{self.cluster.directory}/{day}" for day in ("monday", "tuesday")]
+        self.admin("backup", backups[0])
+        self.admin("group", "remove", ACME)
+        self.sign_up("second")
+        self.admin("backup", backups[1])
+        saved = self.admin("permission", "list")
+        self.assertIn("second", saved)
+        self.secure()
+        for backup in backups:
+            self.ctl(self.cluster, "restore", "--user", "nacos", "--replace", backup,
+                     stdin=b"secret\n")
+        self.root = self.ctl(self.cluster, "login", "nacos", stdin=b"secret\n")
+        self.assertEqual(self.admin("group", "query", ACME), "second")
+        self.assertEqual(self.admin("permission", "list"), saved)
+
     def test_each_copy_is_a_tenant_of_its_own(self):
         self.secure()
         self.sign_up("original", "tenant:template")

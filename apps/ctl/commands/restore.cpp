@@ -339,8 +339,8 @@ class restore_run {
         if (state == "none") {
           return backup_fails(exit_unreachable, endpoint_ +
                                                     " was restarted before it had accepted the "
-                                                    "backup. Nothing was changed; run the command "
-                                                    "again");
+                                                    "backup, so no group has its data. Run the "
+                                                    "command again");
         }
         if (state != "checking" && state != "restoring") {
           return backup_fails(exit_refused, "not restored: " + cell(shown.at("message")));
