@@ -24,9 +24,16 @@ def wait_for_equal_replicas(nodes: list[Node]) -> set[str]:
     """Waits until the members of each group have the same hash at the same index. Returns the
     groups' names."""
     members = wait_until(lambda: _members(nodes), "a leader of every group", poll_s=POLL_S)
-    for name, ids in members.items():
-        holders = [node for node in nodes if node.id in ids]
-        wait_until(lambda: _are_equal(name, holders), f"equal replicas of {name}", poll_s=POLL_S)
+    current = dict(members)
+
+    def is_settled(name: str) -> bool:
+        if _are_equal(name, [node for node in nodes if node.id in current[name]]):
+            return True
+        current.update(_members(nodes))  # placement may have moved the group since
+        return False
+
+    for name in members:
+        wait_until(lambda: is_settled(name), f"equal replicas of {name}", poll_s=POLL_S)
     for node in nodes:
         # A replica that differs is rebuilt from the others, which also makes the hashes equal.
         assert "hold different data" not in node.log.read_text(), node.log_tail()
