@@ -11,6 +11,7 @@ set(fuzz_target_sources
   ${root}/persistence/segments/log_records.cpp
   ${root}/persistence/segments/log_replay.cpp
   ${root}/persistence/sealed_record.cpp
+  ${root}/persistence/private_directory.cpp
   ${root}/persistence/snapshot.cpp
   ${root}/persistence/database/state_records.cpp
   ${root}/cluster/health/report_format.cpp
