@@ -115,7 +115,7 @@ export interface StepOptions extends RetryOptions {
   /**
    * These errors end the retries like a Reject, and the wait throws them again, with their message
    * and fields. The journal has the class's name and position, so add new classes at the end, and
-   * have a bundler keep their names.
+   * keep their names.
    */
   rejects?: readonly ErrorClass[];
 }

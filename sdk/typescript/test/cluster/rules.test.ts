@@ -15,7 +15,10 @@ import { useEarlierRule } from "./earlier-rule.js";
 const [MINUTE_MS, HOUR_MS, DAY_MS] = [60_000, 3_600_000, 86_400_000];
 const CANCELLED = "failed: the run was cancelled";
 const Job = workflow("Job", { signals: { go: z.object({}) }, result: z.unknown() });
-const Service = actor("Service", { api: { act: { params: z.object({ text: z.string() }) } } });
+const Service = actor("Service", {
+  api: { act: { params: z.object({ text: z.string() }) } },
+  queries: { show: {} },
+});
 type Context = WorkflowContext<typeof Job.parts>;
 type Body = (w: Context) => PromiseLike<unknown>;
 type Fault = "down" | "declined" | "lost" | "slow";
@@ -42,6 +45,7 @@ const step = (w: Context, text: string, undo: string) => plain(w, text).undo(act
 const charge = (w: Context) => step(w, "charge", "refund");
 const pay = async (w: Context) => await charge(w);
 const ignore = () => null;
+const briefly = (w: Context, work: unknown) => Promise.race([work, w.sleep(1000)]);
 
 /** Starts the run `order`. Each child has the function for its key. */
 async function start(
@@ -54,7 +58,7 @@ async function start(
   for (const [text, fault] of Object.entries(given)) faults.set(text, fault);
   const app = new App("shop")
     .workflow(Job, async (w) => await (children[w.key] ?? order)(w) ?? null)
-    .actor(Service, { act: (c, { text }) => serve(text, c.idempotencyKey) });
+    .actor(Service, { act: (c, { text }) => serve(text, c.idempotencyKey), show() {} });
   const sim = (current = await Simulation.start(app, { nodes: 1 }));
   t.after(() => sim.close());
   const run = sim.client.workflow(Job, "order");
@@ -176,6 +180,35 @@ const GIVING_UP: Record<string, [Body, Fault]> = {
   "w.race": [(w) => w.race([charge(w), w.sleep(1000)]), "lost"],
   "Promise.race": [(w) => Promise.race([charge(w), w.sleep(1000)]), "slow"],
   "a branch that still waits": [(w) => Promise.race([pay(w), w.sleep(1000)]), "lost"],
+  "a branch that gets its result late": [(w) => briefly(w, pay(w)), "slow"],
+  "a lost then": [(w) => briefly(w, charge(w).then(() => "paid")), "slow"],
+  "a lost catch": [(w) => briefly(w, charge(w).catch(ignore)), "slow"],
+  "a lost finally": [(w) => briefly(w, charge(w).finally(ignore)), "slow"],
+  "a lost shield": [(w) => briefly(w, w.shielded(() => charge(w))), "slow"],
+  "a lost within": [(w) => briefly(w, charge(w).within(HOUR_MS)), "slow"],
+  "a lost w.race": [(w) => briefly(w, w.race([charge(w), w.sleep(DAY_MS)])), "slow"],
+  "a lost Promise.race": [(w) => briefly(w, Promise.race([charge(w), w.sleep(DAY_MS)])), "slow"],
+  "a lost Promise.all": [(w) => briefly(w, Promise.all([charge(w), w.sleep(DAY_MS)])), "slow"],
+  "a lost Promise.allSettled": [
+    (w) => briefly(w, Promise.allSettled([charge(w), w.sleep(DAY_MS)])), "slow",
+  ],
+  "a lost branch that goes on to wait": [
+    (w) => briefly(w, pay(w).then(() => w.sleep(1000)).then(() => w.signal("go"))), "slow",
+  ],
+  "a lost branch with a child": [
+    (w) => briefly(w, w.child(Job, "payment", {}).then(ignore)), "slow",
+  ],
+  "a lost branch with an error handler": [(w) => {
+    const payment = pay(w);
+    void payment.catch(ignore);
+    return briefly(w, payment);
+  }, "slow"],
+  "a step with an error handler": [(w) => {
+    const payment = charge(w);
+    void payment.catch(ignore);
+    return payment.within(1000).catch(ignore);
+  }, "slow"],
+  "Promise.any": [(w) => Promise.any([pay(w), w.sleep(1000)]), "slow"],
   "Promise.all": [
     (w) => Promise.all([charge(w), w.sleep(MINUTE_MS), Promise.reject(new Reject())]).catch(ignore),
     "slow",
@@ -204,6 +237,40 @@ for (const [name, [giveUp, fault]] of Object.entries(GIVING_UP)) {
   });
 }
 
+test("all that a lost branch has gone on to is undone, also by the next worker", async (t) => {
+  const { sim, after, letters } = await start(t, async (w) => {
+    const booking = Promise.all([step(w, "seat", "free"), step(w, "meal", "return")]);
+    await briefly(w, booking.then(() => charge(w)));
+    await w.sleep(MINUTE_MS);
+    await plain(w, "invoice");
+  }, { meal: "slow", return: "down" });
+  await sim.advance(2 * MINUTE_MS);
+  sim.killWorker();
+  faults.clear();
+  assert.deepEqual([await after(), done, await letters()],
+    ["completed", ["seat", "meal", "charge", "invoice", "refund", "return", "free"], []]);
+});
+
+test("of several lost branches, those that the function does not use are undone", async (t) => {
+  const { after, letters } = await start(t, async (w) => {
+    let isPaid = false;
+    await briefly(w, pay(w).then(() => (isPaid = true)));
+    await briefly(w, step(w, "book", "cancel").then(ignore));
+    await w.sleep(MINUTE_MS);
+    await plain(w, isPaid ? "ship" : "invoice");
+  }, { charge: "slow", book: "slow" });
+  assert.deepEqual([await after(), done], ["completed", ["charge", "book", "ship", "cancel"]]);
+  assert.deepEqual((await letters()).map((letter) => /effect charge/.test(letter)), [true]);
+});
+
+test("a run does not wait for a query that it has given up", async (t) => {
+  const { after } = await start(t, async (w) => {
+    w.send(Service, "s", "act", { text: "block" });
+    await w.call(Service, "s", "show").within(1000).catch(ignore);
+  }, { block: "down" });
+  assert.equal(await after(), "completed");
+});
+
 const KEEPING: Record<string, Body> = {
   "it is never awaited": (w) => Promise.resolve(void charge(w)),
   "it has only an error handler": (w) => Promise.resolve(void charge(w).catch(ignore)),
@@ -218,6 +285,19 @@ const KEEPING: Record<string, Body> = {
     await w.sleep(MINUTE_MS);
     await payment;
   },
+  "it is awaited by another way than that which has lost": async (w) => {
+    const payment = pay(w);
+    await briefly(w, payment.then(() => "paid"));
+    await payment;
+  },
+  "its error handler is awaited later": async (w) => {
+    const payment = charge(w);
+    const handled = payment.catch(ignore);
+    await payment.within(1000).catch(() => w.sleep(MINUTE_MS));
+    await handled;
+  },
+  "it is among the values of Promise.allSettled": (w) =>
+    Promise.allSettled([charge(w), Promise.reject(new Reject())]).then(ignore),
   "its branch wins a later race": async (w) => {
     const payment = pay(w).then(() => true);
     while (!await Promise.race([payment, w.sleep(1000)])) await w.sleep(MINUTE_MS);
@@ -230,17 +310,37 @@ for (const [name, body] of Object.entries(KEEPING)) {
   });
 }
 
-const REPORTED: Record<string, [Body, RegExp]> = {
-  "has no undo step": [(w) => plain(w, "charge").within(1000).catch(ignore), /has no undo step/],
-  "goes to a lost branch": [(w) => Promise.race([pay(w), w.sleep(1000)]), /had lost its race/],
+/** Each calls `wait` after it has given up, and may ship afterwards. */
+const REPORTED: Record<string, [(w: Context, wait: () => unknown) => unknown, RegExp, string[]]> = {
+  "has no undo step": [
+    (w, wait) => plain(w, "charge").within(1000).catch(wait), /has no undo step/, ["charge"],
+  ],
+  "has none in a lost branch": [
+    (w, wait) => briefly(w, plain(w, "charge").then(ignore)).then(wait),
+    /has no undo step/, ["charge"],
+  ],
+  "lets its lost branch ship": [
+    (w, wait) => briefly(w, pay(w).then(() => void plain(w, "ship"))).then(wait),
+    /had lost its race/, ["charge", "ship"],
+  ],
+  "sets a flag for the function": [async (w, wait) => {
+    let isPaid = false;
+    await briefly(w, pay(w).then(() => (isPaid = true)));
+    await wait();
+    if (isPaid) await plain(w, "ship");
+  }, /had lost its race/, ["charge", "ship"]],
+  "changes the result": [async (w, wait) => {
+    let isPaid = false;
+    await briefly(w, pay(w).then(() => (isPaid = true)));
+    await wait();
+    return isPaid;
+  }, /had lost its race/, ["charge"]],
 };
-for (const [name, [giveUp, reason]] of Object.entries(REPORTED)) {
-  test(`a late payment that ${name} is one dead letter`, async (t) => {
-    const { after, letters } = await start(t, async (w) => {
-      await giveUp(w);
-      await w.sleep(HOUR_MS);
-    }, { charge: "slow" });
-    assert.deepEqual([await after(DAY_MS), done], ["completed", ["charge"]]);
+for (const [name, [body, reason, expected]] of Object.entries(REPORTED)) {
+  test(`a late payment that ${name} stays, and is one dead letter`, async (t) => {
+    const { after, letters } =
+      await start(t, async (w) => await body(w, () => w.sleep(HOUR_MS)), { charge: "slow" });
+    assert.deepEqual([await after(DAY_MS), done], ["completed", expected]);
     assert.deepEqual((await letters()).map((letter) => reason.test(letter)), [true]);
   });
 }
@@ -274,13 +374,33 @@ test("an uncertain step without an undo step is a dead letter of the undone run"
   assert.match((await letters()).join(), /effect ship\) may have taken effect/);
 });
 
+const SHIPMENTS: Record<string, Body> = {
+  "a deadline": (w) => plain(w, "ship").within(1000).catch(ignore),
+  "a lost branch": (w) => briefly(w, plain(w, "ship").then(ignore)).then(() => w.sleep(MINUTE_MS)),
+};
+for (const [name, ship] of Object.entries(SHIPMENTS)) {
+  test(`an undone run reports a shipment that it has given up: ${name}`, async (t) => {
+    const { after, letters } = await start(t, async (w) => {
+      await charge(w);
+      await plain(w, "label");
+      await ship(w);
+      throw new Reject("too late");
+    }, { ship: "slow" });
+    assert.deepEqual([await after(), done],
+      ["failed: too late", ["charge", "label", "ship", "refund"]]);
+    assert.deepEqual((await letters()).map((letter) => /effect ship/.test(letter)), [true]);
+  });
+}
+
 const mail = async (w: Context) => await plain(w, "mail");
 const BESIDE_A_SHIELD: Record<string, [(w: Context) => unknown, string]> = {
   "a step": [(w) => void plain(w, "mail"), "completed"],
   "an error handler": [(w) => void plain(w, "mail").catch(ignore), "completed"],
   "a branch in the background": [(w) => void mail(w), "completed"],
+  "the error handler of such a branch": [(w) => void mail(w).catch(ignore), "completed"],
   "the loser of a race": [(w) => Promise.race([mail(w), w.sleep(1)]), "completed"],
   "an awaited error handler": [(w) => plain(w, "mail").catch(ignore), CANCELLED],
+  "an awaited Promise.allSettled": [(w) => Promise.allSettled([mail(w)]), CANCELLED],
   "an awaited branch": [(w) => mail(w).catch(ignore), CANCELLED],
 };
 for (const [name, [begin, outcome]] of Object.entries(BESIDE_A_SHIELD)) {

@@ -465,6 +465,20 @@ test("a rejection whose class has moved or was renamed makes the run stuck", asy
   }
 });
 
+test("a minifier may rename the classes of rejections, but not hide that they moved", async () => {
+  const body = (...names: string[]): Body => {
+    const rejects = names.map((name) => Object.defineProperty(class extends Error {}, "name",
+      { value: name }));
+    return (w) => w.options({ rejects }).step("charge", () => Promise.reject(new rejects[0]!()))
+      .catch((error: unknown) => rejects.findIndex((type) => error instanceof type));
+  };
+  const history = await new Owner(body("t", "r")).toEnd();
+  const endWith = async (one: Body) => (await new Owner(one).toEnd(history)).at(-1);
+  assert.equal((await endWith(body("e", "t")))?.value, 0);
+  assert.equal((await endWith(body("Declined", "Fraud")))?.value, 0);
+  assert.equal((await endWith(body("r", "t")))?.phase, "stuck");
+});
+
 test("a lost attempt counts for the retries of w.step", async () => {
   for (const retries of [0, 1]) {
     const body: Body = async (w) => w.options({ retries }).step("a", () => 1);

@@ -15,12 +15,19 @@ export interface Job {
   next(): boolean;
 }
 
-/** A step, as `Promise.race`, `Promise.any` and `Promise.all` see it. */
+/** A step, as `Promise.race`, `any`, `all` and `allSettled` see it. */
 export abstract class Contender {
-  /** Adds to `stops` how to stop waiting. */
-  abstract contend(stops: (() => void)[]): Promise<unknown>;
-  /** Likewise. These stops also take back that its value was received. */
-  abstract join(stops: (() => void)[]): Promise<unknown>;
+  /** The function has received its value. */
+  isRead = false;
+  abstract contend(group: Group): Promise<unknown>;
+}
+
+/** The waits of one combinator. */
+export interface Group {
+  /** Each ends one of them. */
+  readonly stops: (() => void)[];
+  /** The steps whose values it has got. Those that it passes on are received. */
+  readonly arrived: Contender[];
 }
 
 /** After this long, the event loop and the next job get their turn. */
@@ -37,47 +44,60 @@ const hook = createHook({
 });
 
 type Combinator = (this: PromiseConstructor, values: Iterable<unknown>) => Promise<unknown>;
-const combinators = Promise as unknown as Record<"race" | "any" | "all", Combinator>;
-let native = { race: combinators.race, any: combinators.any, all: combinators.all };
+type Combinators = Record<"race" | "any" | "all" | "allSettled", Combinator>;
+const combinators = Promise as unknown as Combinators;
+const copyOf = ({ race, any, all, allSettled }: Combinators): Combinators =>
+  ({ race, any, all, allSettled });
+let native = copyOf(combinators);
 
 /** The language tells a loser nothing, so a signal that has lost would still be taken. */
 function stoppingLosers(name: "race" | "any"): Combinator {
   return function (values) {
-    const stops: (() => void)[] = [];
+    const group: Group = { stops: [], arrived: [] };
     function* contenders(): Iterable<unknown> {
       const all = [...values];
       const races = all.some((value) => value instanceof Promise) && driver.current?.races;
       for (const value of all) {
-        if (!(value instanceof Contender)) yield races ? races.enter(value, stops) : value;
+        if (!(value instanceof Contender)) yield races ? races.enter(value, group.stops) : value;
         // As late as the others.
-        else yield races ? value.contend(stops).then() : value.contend(stops);
+        else yield races ? value.contend(group).then() : value.contend(group);
       }
     }
     const winner = native[name].call(this, contenders());
-    return stops.length > 0 ? winner.finally(() => stops.forEach((stop) => stop())) : winner;
+    return group.stops.length + group.arrived.length === 0 ? winner : winner.finally(() => {
+      for (const stop of group.stops) stop();
+      if (group.arrived[0]) group.arrived[0].isRead = true;
+    });
   };
 }
 
-/** After a rejection, the other steps would count as received, although nothing sees them. */
-const all: Combinator = function (values) {
-  if (!driver.current?.hasRules8) return native.all.call(this, values);
-  const stops: (() => void)[] = [];
-  function* members(): Iterable<unknown> {
-    for (const value of values) yield value instanceof Contender ? value.join(stops) : value;
-  }
-  const results = native.all.call(this, members());
-  if (stops.length === 0) return results;
-  return results.catch((error: unknown) => {
-    stops.forEach((stop) => stop());
-    throw error;
-  });
-};
+/** The function receives the values of all its steps, or of none. */
+function joining(name: "all" | "allSettled"): Combinator {
+  return function (values) {
+    if (!driver.current?.hasRules8) return native[name].call(this, values);
+    const group: Group = { stops: [], arrived: [] };
+    function* members(): Iterable<unknown> {
+      for (const value of values) yield value instanceof Contender ? value.contend(group) : value;
+    }
+    const joined = native[name].call(this, members());
+    return group.stops.length + group.arrived.length === 0 ? joined : joined.then((results) => {
+      for (const step of group.arrived) step.isRead = true;
+      return results;
+    }, (error: unknown) => {
+      for (const stop of group.stops) stop();
+      throw error;
+    });
+  };
+}
 
-const replacements = { race: stoppingLosers("race"), any: stoppingLosers("any"), all };
+const replacements: Combinators = {
+  race: stoppingLosers("race"), any: stoppingLosers("any"),
+  all: joining("all"), allSettled: joining("allSettled"),
+};
 
 /** Only slices see these changes. */
 function observe(isOn: boolean): void {
-  if (isOn) native = { race: combinators.race, any: combinators.any, all: combinators.all };
+  if (isOn) native = copyOf(combinators);
   Object.assign(combinators, isOn ? replacements : native);
   if (isOn) hook.enable();
   else hook.disable();

@@ -1,10 +1,12 @@
-// What undoing.ts does, for a journal without rules 8. Stored runs depend on each of its decisions.
+// Where a journal without rules 8 differs from undoing.ts. Stored runs depend on each decision.
 
-import type { Ending, Execution } from "./execution.js";
+import type { Ending } from "./execution.js";
 import { planSleep, planUndoOfChild } from "./plans.js";
 import { repairOf } from "./repairs.js";
-import type { LiveStep, Plan } from "./step.js";
-import { cancelledEnding, mayNeedUndo, reportStep, type Undo, withDropped } from "./undoing.js";
+import type { LiveStep } from "./step.js";
+import {
+  cancelledEnding, mayNeedUndo, reportStep, type Undo, Undoing, withDropped,
+} from "./undoing.js";
 
 /** The engine ends this sleep once nothing runs in the held children. */
 const CHILDREN_WAIT = "children";
@@ -21,116 +23,65 @@ function isAtStake({ entry, execution }: LiveStep): boolean {
     entry.outcome.order > cancelOrder;
 }
 
-export class EarlierUndoing {
-  /** An undo or cleanup step has started. */
-  hasBegun = false;
-  /** The steps that the function has cancelled, until they need no report. */
-  readonly withdrawn = new Set<LiveStep>();
-  readonly #execution: Execution;
-  /** Those that have not started. */
-  readonly #registered = new Set<Undo>();
-  /** Those of them that the ending calls for. The last is next. */
-  #due: Undo[] = [];
-  #ending: Ending | undefined;
-  #isFailing = false;
-  /** A cancellation would still turn its cleaning up into undoing. */
-  #isExposed = false;
-  #hasStoppedPermits = false;
-  #current: LiveStep | undefined;
+export class EarlierUndoing extends Undoing {
   /** The held children that it has asked to undo themselves, with the steps that ask. */
   readonly #asked = new Map<LiveStep, LiveStep>();
-  /** The owned children that must end first, so that a shielded one cannot ship after a refund. */
-  #unfinished: LiveStep[] = [];
   /** The children that were not fully undone. */
   readonly #left = new Set<LiveStep>();
-  #hasAwaitedHeld = false;
-  #hasUndone = false;
   #isRejected = false;
-
-  constructor(execution: Execution) {
-    this.#execution = execution;
-  }
 
   /** Whether a failure would take a step that a success would not. */
   get hasUndoSteps(): boolean {
-    return [...this.#registered]
+    return [...this.registered]
       .some((undo) => (undo.plan ? !runsAfterSuccess(undo) : isAtStake(undo.undone)));
   }
 
-  /** The members of the run's `end` or `restart`, each after a comma. */
-  membersOf(kind: Ending["kind"] | undefined): string {
-    const registered = [...this.#registered];
-    const hasUndo = this.#execution.run.journal.isStrict && kind !== "failed" &&
+  override membersOf(kind: Ending["kind"] | undefined): string {
+    const registered = [...this.registered];
+    const hasUndo = this.execution.run.journal.isStrict && kind !== "failed" &&
       registered.some((undo) => undo.plan && !runsAfterSuccess(undo) && mayNeedUndo(undo.undone));
     const members = hasUndo ? ',"has_undo":true' : "";
     const hasLeftWork = this.#isRejected || this.#left.size > 0 ||
       registered.some(({ plan, undone }) => !plan && undone.entry?.outcome?.leftWork);
     if (kind !== "restart" && hasLeftWork) return `${members},"left_work":true`;
-    return this.#hasUndone ? ',"undone":true' : members;
+    return this.hasUndone ? ',"undone":true' : members;
   }
 
-  /** For a child of a strict run. */
-  own(child: LiveStep): void {
-    this.#registered.add({ undone: child, index: 0, isCleanup: false });
-  }
-
-  add(undone: LiveStep, plan: Plan, isCleanup: boolean): void {
-    this.#registered.add({ undone, index: undone.undoSteps++, plan, isCleanup });
-  }
-
-  /** Here and below, `ending` is that of the function. */
-  undo(ending: Ending): void {
-    this.#isFailing = true;
-    this.#isExposed = false;
-    this.#due = [...this.#registered];
-    this.#ending = withDropped(ending, this.#due.map(({ undone }) => undone));
-    this.#unfinished = this.#due.flatMap(({ plan, undone }) => (plan ? [] : undone));
+  override undo(ending: Ending): void {
+    this.isFailing = true;
+    this.isExposed = false;
+    this.due = [...this.registered];
+    this.ending = withDropped(ending, this.due.map(({ undone }) => undone));
+    this.unfinished = this.due.flatMap(({ plan, undone }) => (plan ? [] : undone));
     const { text } = ending.kind === "failed" ? ending : cancelledEnding();
-    this.#execution.beginUndoing(this.#due.map(({ undone }) => undone), text);
+    this.execution.beginUndoing(this.due.map(({ undone }) => undone), text);
   }
 
-  cleanUp(ending: Ending, isExposed: boolean): void {
-    this.#ending = ending;
-    this.#isExposed = isExposed;
-    this.#due = [...this.#registered].filter(runsAfterSuccess);
-    for (const { undone } of this.#due) {
-      this.#execution.watch(undone, undone.isWithdrawn ? "read" : "peek");
+  override cleanUp(ending: Ending, isExposed: boolean): void {
+    this.ending = ending;
+    this.isExposed = isExposed;
+    this.due = [...this.registered].filter(runsAfterSuccess);
+    for (const { undone } of this.due) {
+      this.execution.watch(undone, undone.isWithdrawn ? "read" : "peek");
     }
   }
 
-  /** Returns the run's ending once there is nothing left to wait for. */
-  proceed(): Ending | undefined {
-    for (;;) {
-      if (this.#current?.watch) return undefined;
-      if (this.#current) this.#settle(this.#current);
-      this.#current = undefined;
-      if (this.#ending?.kind === "stuck") return this.#ending;
-      while (this.#unfinished.length > 0) {
-        if (this.#unfinished.at(-1)?.watch) return undefined;
-        this.#unfinished.pop();
-      }
-      if (this.#isFailing && this.#awaitsHeldChildren()) continue;
-      const next = this.#due.at(-1);
-      if (!next && this.#turnsToUndoing()) continue;
-      if (!next) return this.#finalEnding();
-      if (next.undone.watch) return undefined;
-      if (this.#isFailing && this.#asksChild(next.undone)) continue;
-      this.#due.pop();
-      const isUndone = this.#isFailing && this.#noteReports(next.undone);
-      if (!next.plan || !mayNeedUndo(next.undone)) continue;
-      if (!next.isCleanup && (isUndone || this.#execution.skipsUndo(next.undone))) continue;
-      if (this.#turnsToUndoing()) continue;
-      // The undo action gets this result, so it must be readable.
-      if (next.undone.entry?.outcome?.state === "completed") this.#execution.decode(next.undone);
-      if (this.#execution.ending) return this.#execution.ending;
-      this.#registered.delete(next);
-      this.#hasUndone ||= this.#isFailing && !next.isCleanup;
-      this.#start(next.plan).undoes = { step: next.undone, index: next.index };
-    }
+  protected override advance(): Ending | "again" | undefined {
+    if (this.isFailing && this.#awaitsHeldChildren()) return "again";
+    const next = this.due.at(-1);
+    if (!next) return this.turnsToUndoing() ? "again" : this.#finalEnding();
+    if (next.undone.watch) return undefined;
+    if (this.isFailing && this.#asksChild(next.undone)) return "again";
+    this.due.pop();
+    const isUndone = this.isFailing && this.#noteReports(next.undone);
+    if (!next.plan || !mayNeedUndo(next.undone)) return "again";
+    if (!next.isCleanup && (isUndone || this.execution.skipsUndo(next.undone))) return "again";
+    if (!this.turnsToUndoing()) this.take(next);
+    return this.execution.ending ?? "again";
   }
 
   /** After the run's end. The engine itself reports an unread step that has not completed. */
-  report(): void {
+  override report(): void {
     for (const step of this.withdrawn) {
       const { entry, isRead, undoSteps } = step;
       if (!entry?.outcome) continue;
@@ -145,62 +96,45 @@ export class EarlierUndoing {
     const asking = this.#asked.get(step);
     const [result, answer] = [step.entry?.outcome, asking?.entry?.outcome];
     if (result?.leftWork || (answer?.leftWork && !asking?.isRejected)) this.#left.add(step);
-    this.#hasUndone ||= Boolean(result?.undone || answer?.undone);
+    this.hasUndone ||= Boolean(result?.undone || answer?.undone);
     return Boolean(asking?.isRejected || answer?.undone || answer?.leftWork);
   }
 
   #finalEnding(): Ending | undefined {
-    if (!this.#ending || !this.#execution.run.journal.isStrict) return this.#ending;
+    if (!this.ending || !this.execution.run.journal.isStrict) return this.ending;
     const notes = [...this.#left].map(({ label }) => `; ${label} was not fully undone`);
-    return { ...this.#ending, text: this.#ending.text + notes.join("") };
-  }
-
-  #turnsToUndoing(): boolean {
-    const isCancelled = this.#isExposed && this.#execution.isCancelledByNow();
-    if (isCancelled) this.undo(cancelledEnding());
-    return isCancelled;
+    return { ...this.ending, text: this.ending.text + notes.join("") };
   }
 
   /** Returns whether it has started the step that waits for what they have left running. */
   #awaitsHeldChildren(): boolean {
-    if (this.#hasAwaitedHeld) return false;
-    this.#hasAwaitedHeld = true;
-    if (!this.#due.some(({ undone }) => undone.entry?.outcome?.held)) return false;
-    this.#start(planSleep(0, CHILDREN_WAIT));
+    if (this.hasStopped) return false;
+    this.hasStopped = true;
+    if (!this.due.some(({ undone }) => undone.entry?.outcome?.held)) return false;
+    this.start(planSleep(0, CHILDREN_WAIT));
     return true;
   }
 
   /** Returns whether it has started the step that undoes a held child. */
   #asksChild(child: LiveStep): boolean {
     if (!child.entry?.outcome?.held || this.#asked.has(child)) return false;
-    this.#asked.set(child, this.#start(planUndoOfChild(child.entry)));
+    this.#asked.set(child, this.start(planUndoOfChild(child.entry)));
     return true;
   }
 
-  /** No forward step of a failing run may begin from now on, not even through `retry`. */
-  #start(plan: Plan): LiveStep {
-    if (!this.hasBegun) this.#ending &&= { ...this.#ending, repair: undefined };
-    if (this.#isFailing && !this.#hasStoppedPermits) this.#execution.stopEffects();
-    this.hasBegun = true;
-    this.#hasStoppedPermits = this.#isFailing;
-    this.#current = this.#execution.record(plan, true);
-    this.#execution.watch(this.#current, this.#isFailing ? "read" : "peek");
-    return this.#current;
-  }
-
-  #settle(step: LiveStep): void {
+  protected override settle(step: LiveStep): void {
     const { entry, label } = step;
     const repair = repairOf([step]);
     const { state, text, threw } = entry?.outcome ?? {};
     if (state === "completed") return;
     if (!step.isRejected) {
       const what = threw ? "failed" : "has an unknown outcome";
-      this.#ending = { kind: "stuck", text: `${label} ${what}: ${text}`, repair };
-    } else if (this.#isFailing) {
+      this.ending = { kind: "stuck", text: `${label} ${what}: ${text}`, repair };
+    } else if (this.isFailing) {
       this.#isRejected = true;
-      const before = this.#ending?.kind === "failed" ? this.#ending.text : "the run was cancelled";
+      const before = this.ending?.kind === "failed" ? this.ending.text : "the run was cancelled";
       const both = `${before}; ${label} failed: ${step.failureMessage}`;
-      this.#ending = { kind: "failed", text: both, repair };
+      this.ending = { kind: "failed", text: both, repair };
     }
   }
 }

@@ -22,7 +22,8 @@
 // A journal keeps the rules with which it began. A new one has *rules 8*, once the cluster is at
 // that feature level. The conditions on `hasRules8`, `isStrict` and `stops` serve the others.
 //
-// An execution with a `finder` is a *replica*, which only replays. Simulations use it.
+// An execution with a `finder` is a *replica*, which only replays. Simulations use it, as does
+// unseen.ts.
 
 import { AsyncResource } from "node:async_hooks";
 import type { Actor } from "../../actor.js";
@@ -39,10 +40,10 @@ import {
 } from "../code.js";
 import { watchHandlers } from "./awaiters.js";
 import { LiveContext } from "./context.js";
-import { driver } from "./driver.js";
+import { driver, type Group } from "./driver.js";
 import { EarlierUndoing } from "./earlier-undoing.js";
 import {
-  describeRequest, type Delivery, type Journal, type Notice, type Place,
+  describeRequest, type Delivery, type Journal, type Notice, type Place, type Verdict,
 } from "./journal.js";
 import { planMessage, planSleep, planStep, type EffectOptions } from "./plans.js";
 import { Races } from "./races.js";
@@ -51,8 +52,8 @@ import { Failures, hasReached, type Repair } from "./repairs.js";
 import { currentScope } from "./scope.js";
 import { canTrace, SignalTakers } from "./signal-takers.js";
 import { LiveStep, type Effect, type Plan } from "./step.js";
-import { cancelledEnding, reportStep, Undoing } from "./undoing.js";
-import { Unseen } from "./unseen.js";
+import { cancelledEnding, Undoing } from "./undoing.js";
+import { Unseen, type Omission } from "./unseen.js";
 import { Waits, type Candidate } from "./waits.js";
 
 export interface Ending {
@@ -135,14 +136,17 @@ export class Execution {
   /** The cancellation has kept a step from starting that would have done something. */
   hasRefusedStep = false;
   readonly unseen = new Unseen();
-  readonly races =
-    new Races(() => this.steps.length, (error, promise) => this.unseen.noteError(error, promise));
+  readonly races = new Races(() => this.steps.length, (loser, error) => {
+    this.unseen.noteError(error, loser.promise);
+    if (this.#cause instanceof LiveStep) this.unseen.noteLateResult(this.#cause, loser);
+  });
   readonly #finder: Finder | undefined;
+  readonly #omission: Omission | undefined;
   readonly #waits = new Waits();
   readonly #takers = new SignalTakers(this.races, this.#waits, (what, isLikely) => {
     if (this.#isLogging) this.suspect(what, isLikely);
   });
-  readonly #undoing: Undoing | EarlierUndoing;
+  readonly #undoing: Undoing;
   readonly #failures = new Failures(this.steps);
   readonly #scope: RunScope;
   readonly #recordedSteps: number;
@@ -167,8 +171,11 @@ export class Execution {
   #hasFailed = false;
   #isLogging = false;
   #isStopping = false;
-  /** A function's result or restart, until it is known where its RunCancelled has ended. */
-  #undecided: Ending | undefined;
+  /** After a return or restart, until it is known what the function has received. */
+  #decision: Generator<void, void> | undefined;
+  /** What has begun this slice. */
+  #cause: LiveStep["cause"];
+  #isBehindJournal = false;
   /** It has called `restart` outside a shield. */
   #isRestartExposed = false;
   /** The step whose waits were last examined. */
@@ -185,8 +192,9 @@ export class Execution {
   /** Has the stack of the last timer or I/O that the function has started. */
   #resource: Error | undefined;
 
-  constructor(readonly run: RunView, finder?: Finder) {
+  constructor(readonly run: RunView, finder?: Finder, omission?: Omission) {
     this.#finder = finder;
+    this.#omission = omission;
     this.#undoing = this.hasRules8 ? new Undoing(this) : new EarlierUndoing(this);
     this.#timeMs = run.journal.startedMs;
     this.#recordedSteps = run.journal.steps.length;
@@ -250,6 +258,11 @@ export class Execution {
     return this.ending !== undefined && this.steps.length < this.#recordedSteps;
   }
 
+  /** The function waits for something that the journal does not give it at this point. */
+  get hasStalled(): boolean {
+    return !this.#isOver || this.#isBehindJournal;
+  }
+
   /** No earlier owner has gone beyond this point. */
   get #mayDecide(): boolean {
     return !this.run.journal.hasEnded && !this.#finder && this.steps.length >= this.#recordedSteps;
@@ -259,7 +272,7 @@ export class Execution {
   next(): boolean {
     if (!this.#hasBegun) return this.#begin();
     this.#abandonLosers();
-    if (this.#undecided && !this.ending) this.#decide(this.#undecided);
+    if (!this.ending && this.#decision?.next().done === false) return true;
     while (!this.ending) {
       if (this.#throwCancellations()) return true;
       if (this.#waits.all.size === 0) this.#undoInstead();
@@ -277,6 +290,10 @@ export class Execution {
     const hasEnded = this.ending && this.ending.kind !== "stuck";
     if (hasEnded && !this.#finder) this.#undoing.report();
     return false;
+  }
+
+  replicaWithout(omission: Omission): Execution {
+    return new Execution(this.run, () => undefined, omission);
   }
 
   /** For a step that has got its result. */
@@ -332,14 +349,6 @@ export class Execution {
     const children = steps.flatMap(({ kind, entry }) =>
       (kind === "child" && entry && (!entry.outcome || entry.outcome.held) ? entry.number : []));
     if (!this.#finder) this.run.journal.giveUp(children);
-  }
-
-  /** Such a branch may have stored the result where the function reads it, so nothing is undone. */
-  reportLateResults(): void {
-    for (const step of this.unseen.takeLateResults()) {
-      reportStep(step, "has completed in a branch that had lost its race, and was not undone; " +
-        "await that branch, or race the step itself");
-    }
   }
 
   /** For a child that has undone itself. An earlier SDK may have recorded its undo step. */
@@ -466,10 +475,19 @@ export class Execution {
     const step = new LiveStep(this, plan, isShielded, entry);
     this.#failures.noteStep(this.#position);
     this.#timeReads = 0;
+    step.cause = this.#cause;
     this.steps.push(step);
+    this.#skipOmittedSteps();
     if (effect && this.mayAttempt(step)) this.run.review(step);
     else this.#forgetAction(effect);
     return step;
+  }
+
+  /** They keep their numbers. As shielded steps, they hold up no cancellation. */
+  #skipOmittedSteps(): void {
+    for (let plan; (plan = this.#omission?.steps.get(this.steps.length + 1));) {
+      this.steps.push(new LiveStep(this, plan, true, this.run.journal.steps[this.steps.length]));
+    }
   }
 
   /** `options` are those of `undoOptions`. */
@@ -503,25 +521,24 @@ export class Execution {
       : planStep(name, first, rest, options, this.nextPlace, () => "null");
   }
 
-  /** With `stops`, adds to them how to stop waiting. */
-  resultOf(step: LiveStep, stops?: (() => void)[]): Promise<unknown> {
-    return this.#wait([step], (_, ended) => this.#read(ended), { stops });
+  resultOf(step: LiveStep): Promise<unknown> {
+    return this.#wait([step], (_, ended) => this.#read(ended));
   }
 
-  /** Like `resultOf`, but the stops also take back the read. */
-  memberOf(step: LiveStep, stops: (() => void)[]): Promise<unknown> {
+  /** Like `resultOf`, but under rules 8 the caller decides whether the value is received. */
+  memberOf(step: LiveStep, { stops, arrived }: Group): Promise<unknown> {
     const read = (_: number, ended: LiveStep): unknown => {
-      const value = this.#read(ended);
-      stops.push(() => ended.reads--);
+      const value = this.#read(ended, !this.hasRules8);
+      if (this.hasRules8) arrived.push(ended);
       return value;
     };
     return this.#wait([step], read, { stops });
   }
 
-  /** Like `resultOf`, but the function does not give up the step by ending before it. */
+  /** Like `resultOf`, but it counts neither as a wait nor as receiving the value. */
   observe(step: LiveStep): Promise<unknown> {
     const { isAwaited } = step;
-    const result = this.resultOf(step);
+    const result = this.#wait([step], (_, ended) => this.#read(ended, false));
     step.isAwaited = isAwaited || step.hasThrown;
     return result;
   }
@@ -611,6 +628,7 @@ export class Execution {
       return false;
     }
     if (!this.#finder) journal.recordResume();
+    this.#skipOmittedSteps();
     driver.current = this;
     // No run sees what another has put into an AsyncLocalStorage with `enterWith`.
     new AsyncResource("troupe")
@@ -709,6 +727,11 @@ export class Execution {
   }
 
   #finish(ending: Ending): void {
+    if (this.#omission) {
+      this.ending = ending;
+      this.#isOver = true;
+      return;
+    }
     this.#passResumePoints();
     const { hasRules8, isStrict } = this.run.journal;
     // Only under the rule "stop" may a function answer its cancellation with a result.
@@ -723,9 +746,10 @@ export class Execution {
     this.#takers.noteEnd();
     this.#isOver = true;
     for (const wait of this.#waits.all) this.#waits.remove(wait);
-    if (hasRules8 && this.#cancellations > 0 && !this.#hasFailed) {
-      this.#undecided = ending;
-      return driver.pause();
+    if (hasRules8 && !this.#hasFailed) {
+      this.#decision = this.#decide(ending);
+      if (this.#cancellations > 0) driver.pause();
+      return;
     }
     const mustUndo = ending.kind === "failed" ||
       (ending.kind === "completed" && this.#cancellations > 0);
@@ -733,23 +757,26 @@ export class Execution {
     else this.#undoing.cleanUp(ending, this.#isExposed());
   }
 
-  /** Runtimes differ in what they report of a branch's end, so the journal has the decision. */
-  #decide(ending: Ending): void {
+  /** Runtimes differ in what they show of a branch, so the journal has the verdict. */
+  *#decide(ending: Ending): Generator<void, void> {
     const { journal } = this.run;
-    this.#undecided = undefined;
-    const isOpen = this.#mayDecide && !journal.hasUnseenCancellation;
-    if (isOpen && !this.unseen.hasReceivedCancellation) journal.fix({ unseenCancellation: true });
-    if (journal.hasUnseenCancellation) this.#undoing.cleanUp(ending, this.#isExposed());
-    else this.#undoing.undo(cancelledEnding());
+    const after = this.steps.length;
+    const isOpen = journal.verdict?.after !== after && this.#mayDecide;
+    if (isOpen && (this.#cancellations > 0 || this.unseen.hasLateResults)) {
+      journal.fix({ verdict: yield* this.unseen.judge(this, ending) });
+    }
+    const { isCancelled, givenUp = [], kept = [] }: Verdict = journal.verdict?.after === after
+      ? journal.verdict : { after, isCancelled: this.#cancellations > 0 };
+    if (isCancelled) return this.#undoing.undo(cancelledEnding());
+    for (const number of givenUp) (this.steps[number - 1] as LiveStep).isUnseen = true;
+    this.#undoing.kept = kept.map((number) => this.steps[number - 1] as LiveStep);
+    this.#undoing.cleanUp(ending, this.#isExposed());
   }
 
-  /**
-   * Whether a cancellation undoes the function, which has returned or restarted. See "The end of a
-   * cancelled run" in docs/specification/workflows.md.
-   */
+  /** Whether a cancellation undoes the function, which has returned or restarted. */
   #isExposed(): boolean {
     const { stops, isStrict, isUndoRequested, isUndoDemanded, undoneFrom } = this.run.journal;
-    if (this.#undoing instanceof Undoing) {
+    if (!(this.#undoing instanceof EarlierUndoing)) {
       return isUndoDemanded || undoneFrom !== undefined || this.#isRestartExposed;
     }
     // In a replay, a child that was pending at this point may have ended.
@@ -835,6 +862,7 @@ export class Execution {
   }
 
   #stickBehindJournal(): void {
+    this.#isBehindJournal ||= !this.#isOver;
     const missing = this.run.journal.steps[this.steps.length];
     const step = missing && `step ${missing.number} (${describeRequest(missing.request)})`;
     this.stick(this.#divergence(`it did not reach ${step}`));
@@ -861,7 +889,7 @@ export class Execution {
       let first: LiveStep | undefined;
       for (const step of steps) {
         step.isAwaited = true;
-        this.unseen.noteWait(step);
+        if (step !== this.#cause) this.unseen.noteWait(step);
         if (step.kind === "signal") this.#takers.noteWait(step);
         const hasEnded = (isRace ? step.endedAs : step.deliveredAs) > 0 && !step.isCancelled;
         if (hasEnded && step.endedAs < (first?.endedAs ?? Infinity)) first = step;
@@ -879,11 +907,11 @@ export class Execution {
     return (given.successor = this.start(step.plan, step.isShielded));
   }
 
-  #read(step: LiveStep): unknown {
+  #read(step: LiveStep, isReceived = true): unknown {
     this.#hasLostWork ||= this.#isStopping && step.kind === "child" && !step.isShielded &&
       (step.entry?.outcome?.order ?? 0) > this.run.journal.cancelOrder;
     if (step.entry?.outcome?.state === "completed") {
-      step.reads++;
+      step.isRead ||= isReceived;
       return this.decode(step);
     }
     const mismatch = mismatchOf(step.entry?.rejection, step.plan.effect?.options.rejects);
@@ -936,12 +964,14 @@ export class Execution {
 
   #throwCancellations(): boolean {
     const { cancelled } = this.#waits;
-    if (cancelled.size === 0 || this.#inFlight.size > 0 || !this.#countCancellation()) return false;
+    if (cancelled.size === 0 || this.#inFlight.size > 0 || this.#omission) return false;
+    if (!this.#countCancellation()) return false;
     this.#waits.reject(cancelled, () => this.unseen.newCancellation());
-    return this.#enterSlice();
+    return this.#enterSlice("cancellation");
   }
 
-  #enterSlice(): true {
+  #enterSlice(cause: LiveStep["cause"]): true {
+    this.#cause = cause;
     driver.current = this;
     return true;
   }
@@ -967,7 +997,7 @@ export class Execution {
 
   #examineWaits(step: LiveStep): boolean {
     if (!this.hasRules8 || !canTrace() || !this.races.lastLoser()) return false;
-    if (step.isPassive || step.plan.isQuery || step === this.#examined) return false;
+    if (!step.isWork || step.waits.size === 0 || step === this.#examined) return false;
     this.#examined = step;
     void this.#takers.loserOf(step)
       .then((loser) => loser && this.unseen.noteLateResult(step, loser));
@@ -1046,13 +1076,14 @@ export class Execution {
       this.#isLogging = isNew && !this.#finder;
       if (this.run.journal.stops) return this.#stop();
       this.#waits.reject(this.#waits.all, () => new Interrupted());
-      return this.#enterSlice();
+      return this.#enterSlice("cancellation");
     }
     if (!step) {
       if (!this.#isOver && this.#waits.all.size === 0) this.#stickAtForeignAwait();
       else this.#stickBehindJournal();
       return false;
     }
+    if (this.#omission?.results.has(number)) return false;
     this.#isLogging = isNew && !this.#finder;
     const { state, order = 0 } = step.entry?.outcome ?? {};
     this.#lastOrder = Math.max(this.#lastOrder, order);
@@ -1067,7 +1098,7 @@ export class Execution {
     }
     if (step.isCancelled || step.waits.size === 0) return false;
     this.#waits.resolve(step, isPeek);
-    return this.#enterSlice();
+    return this.#enterSlice(step);
   }
 
   /** Delivers a cancellation under the rule "stop" or "strict". */

@@ -148,7 +148,19 @@ interface Options {
   skipped?: number;
   child?: number;
   undoneFrom?: number;
-  unseenCancellation?: boolean;
+  verdict?: Verdict;
+}
+
+/** What a function has received by its return, where branches that it does not await got more. */
+export interface Verdict {
+  /** How many steps had started. */
+  after: number;
+  /** It has received a RunCancelled. */
+  isCancelled?: boolean;
+  /** The steps whose results it has not received. */
+  givenUp?: number[];
+  /** Those for which that is unknown. They become dead letters. */
+  kept?: number[];
 }
 
 /** How far a function has come. */
@@ -205,8 +217,7 @@ export class Journal {
   cancellation: Cancellation = "interrupt";
   /** It follows the rules of feature level 8. The engine decides that when the journal begins. */
   hasRules8 = false;
-  /** The function has returned, and each RunCancelled had ended a branch that nothing awaited. */
-  hasUnseenCancellation = false;
+  verdict: Verdict | undefined;
   /** No worker has written to it. */
   isFresh = true;
   /** That of the cancellation's arrival, or 0. */
@@ -448,7 +459,7 @@ export class Journal {
     const options = JSON.parse(json) as Options;
     const { cancellation, record, text, rejection, step = 0, bug, resumed, timeReads } = options;
     this.undoneFrom ??= options.undoneFrom;
-    this.hasUnseenCancellation ||= options.unseenCancellation ?? false;
+    this.verdict = options.verdict ?? this.verdict;
     const faulty = this.steps[(options.faulty ?? options.unknown ?? 0) - 1];
     if (faulty) this.#addFaulty(faulty, options.unknown !== undefined);
     if (options.child) this.skipped.add(`${options.skipped} ${options.child}`);

@@ -16,7 +16,7 @@ export interface Entrant {
   isSeen: boolean;
 }
 
-type NoteError = (error: unknown, promise: Promise<unknown>) => void;
+type NoteEnd = (loser: Entrant, error: unknown) => void;
 
 export class Races {
   /** Both have only pending promises. */
@@ -25,13 +25,13 @@ export class Races {
   /** In the order in which their races ended. Some have since settled, or entered another race. */
   readonly #losers: Entrant[] = [];
   readonly #countSteps: () => number;
-  readonly #noteError: NoteError;
+  readonly #noteEnd: NoteEnd;
   #entrants = 0;
 
-  /** `noteError` gets the errors of losers. */
-  constructor(countSteps: () => number, noteError: NoteError) {
+  /** `noteEnd` learns of each loser that ends without having been awaited again. */
+  constructor(countSteps: () => number, noteEnd: NoteEnd) {
     this.#countSteps = countSteps;
-    this.#noteError = noteError;
+    this.#noteEnd = noteEnd;
   }
 
   get pending(): number {
@@ -69,13 +69,15 @@ export class Races {
     const name = `race entrant ${++this.#entrants}`;
     const follow = async (): Promise<unknown> => {
       let value: unknown;
+      let thrown: unknown;
       try {
         return (value = await promise);
       } catch (error) {
-        if (entrant.openRaces === 0 && !entrant.isSeen) this.#noteError(error, promise);
+        thrown = error;
         throw error;
       } finally {
         entrant.isSeen ||= entrant.openRaces > 0;
+        if (!entrant.isSeen) this.#noteEnd(entrant, thrown);
         entrant.hasValue = value !== undefined;
         this.#byName.delete(name);
         this.#byPromise.delete(promise);

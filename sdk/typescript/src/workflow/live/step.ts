@@ -5,7 +5,7 @@ import { withoutDetails } from "../../worker/location.js";
 import { RUN_RESULT } from "../code.js";
 import type { Step, StepOptions } from "../context.js";
 import { watchHandlers } from "./awaiters.js";
-import { Contender } from "./driver.js";
+import { Contender, type Group } from "./driver.js";
 import type { Execution } from "./execution.js";
 import { describeRequest, type Entry, type Request } from "./journal.js";
 import type { Wait } from "./waits.js";
@@ -53,8 +53,10 @@ export class LiveStep extends Contender implements Step<unknown> {
   watch: "read" | "peek" | undefined;
   /** A wait has included it. */
   isAwaited = false;
-  /** How many waits have given its value to the function. */
-  reads = 0;
+  /** What had woken the branch that has started it. */
+  cause: LiveStep | "cancellation" | undefined;
+  /** Only a branch that had lost its race has got its result. */
+  isUnseen = false;
   /** A wait has thrown its error. */
   hasThrown = false;
   /** `w.race` has returned its index. */
@@ -72,6 +74,8 @@ export class LiveStep extends Contender implements Step<unknown> {
   successor: LiveStep | undefined;
   /** How many undo and cleanup steps it has. */
   undoSteps = 0;
+  /** One of them is an undo step. */
+  hasUndo = false;
   /** For one of those: that step, and which of them this is. */
   undoes: { step: LiveStep; index: number } | undefined;
   #undoOptions: StepOptions = {};
@@ -94,8 +98,9 @@ export class LiveStep extends Contender implements Step<unknown> {
     return `step ${this.entry?.number} (${describeRequest(this.plan.request)})`;
   }
 
-  get isRead(): boolean {
-    return this.reads > 0;
+  /** It may change something outside the run. */
+  get isWork(): boolean {
+    return !this.isPassive && !this.plan.isQuery;
   }
 
   /** It only waits, so nothing is left behind if it is abandoned. */
@@ -123,6 +128,9 @@ export class LiveStep extends Contender implements Step<unknown> {
   }
 
   then<A, B>(resolved?: Settled<A>, rejected?: Settled<B>): Promise<A | B> {
+    if (!resolved && rejected && this.execution.hasRules8) {
+      return this.catch(rejected) as Promise<A | B>;
+    }
     return this.execution.resultOf(this).then(resolved, rejected);
   }
 
@@ -131,11 +139,19 @@ export class LiveStep extends Contender implements Step<unknown> {
     const { execution } = this;
     if (!execution.hasRules8 || !rejected) return execution.resultOf(this).catch(rejected);
     let isAwaited = false;
-    const caught: Promise<unknown> = execution.observe(this).catch((error: unknown) => {
+    let hasValue = false;
+    const caught: Promise<unknown> = execution.observe(this).then((value) => {
+      hasValue = true;
+      this.isRead ||= isAwaited;
+      return value;
+    }, (error: unknown) => {
       if (!isAwaited) execution.unseen.noteError(error, caught);
       return rejected(error);
     });
-    watchHandlers(caught, () => (isAwaited = this.isAwaited = true));
+    watchHandlers(caught, () => {
+      isAwaited = this.isAwaited = true;
+      this.isRead ||= hasValue;
+    });
     return caught;
   }
 
@@ -167,11 +183,7 @@ export class LiveStep extends Contender implements Step<unknown> {
     this.execution.withdraw(this);
   }
 
-  contend(stops: (() => void)[]): Promise<unknown> {
-    return this.execution.resultOf(this, stops);
-  }
-
-  join(stops: (() => void)[]): Promise<unknown> {
-    return this.execution.memberOf(this, stops);
+  contend(group: Group): Promise<unknown> {
+    return this.execution.memberOf(this, group);
   }
 }

@@ -49,9 +49,21 @@ export function reportStep({ entry, label, execution }: LiveStep, what: string):
   run.journal.deliver({ timeMs: nowMs, step: entry.number, isPeek: true }, text);
 }
 
+/** For a step that has ended, if it may have left work that nothing undoes. */
+function reportUnreceived(step: LiveStep): void {
+  const { state, held } = step.entry?.outcome ?? {};
+  if (!step.isWork || step.undoSteps > 0 || held) return;
+  if (state === "completed") {
+    reportStep(step, "was cancelled but has completed, and has no undo step");
+  } else if (state === "uncertain" && step.deliveredAs > 0) {
+    reportStep(step, "may have taken effect, and has no undo step");
+  }
+}
+
 /** The function has waited for the step or cancelled it, and does not know what it has done. */
-function isGivenUp(step: LiveStep): boolean {
-  if (step.isPassive || !(step.isAwaited || step.isWithdrawn) || step.isRead) return false;
+export function isGivenUp(step: LiveStep): boolean {
+  if (step.isUnseen) return true;
+  if (!step.isWork || !(step.isAwaited || step.isWithdrawn) || step.isRead) return false;
   return step.hasThrown ? mayNeedUndo(step) : !step.hasWon;
 }
 
@@ -66,156 +78,169 @@ export class Undoing {
   hasBegun = false;
   /** The steps that the function has cancelled or given up, until they need no report. */
   readonly withdrawn = new Set<LiveStep>();
-  readonly #execution: Execution;
+  /** The steps of a branch that had lost its race, and on which other work may depend. */
+  kept: LiveStep[] = [];
+  protected readonly execution: Execution;
   /** Those that have not started. */
-  readonly #registered = new Set<Undo>();
+  protected readonly registered = new Set<Undo>();
   /** Those of them that the ending calls for. The last is next. */
-  #due: Undo[] = [];
+  protected due: Undo[] = [];
   /** The steps that must all end before the next one starts. */
-  #unfinished: LiveStep[] = [];
-  #ending: Ending | undefined;
-  #isFailing = false;
+  protected unfinished: LiveStep[] = [];
+  protected ending: Ending | undefined;
+  protected isFailing = false;
   /** A cancellation would still turn its cleaning up into undoing. */
-  #isExposed = false;
-  #hasStopped = false;
-  #current: LiveStep | undefined;
-  #hasUndone = false;
-  #hasReportedUncertain = false;
+  protected isExposed = false;
+  /** It has decided whether to wait until nothing runs. */
+  protected hasStopped = false;
+  protected current: LiveStep | undefined;
+  protected hasUndone = false;
+  #hasStoppedEffects = false;
+  #hasReportedRest = false;
 
   constructor(execution: Execution) {
-    this.#execution = execution;
+    this.execution = execution;
   }
 
   /** The members of the run's `end` or `restart`, each after a comma. */
   membersOf(kind: Ending["kind"] | undefined): string {
-    if (kind === "failed") return this.#hasUndone ? ',"undone":true' : "";
-    const hasUndo = [...this.#registered]
+    if (kind === "failed") return this.hasUndone ? ',"undone":true' : "";
+    const hasUndo = [...this.registered]
       .some((undo) => undo.plan && !undo.isCleanup && isNeeded(undo));
     return (hasUndo ? ',"has_undo":true' : "") +
-      (this.#execution.hasRefusedStep ? ',"refused":true' : "");
+      (this.execution.hasRefusedStep ? ',"refused":true' : "");
   }
 
   own(child: LiveStep): void {
-    this.#registered.add({ undone: child, index: 0, isCleanup: false });
+    this.registered.add({ undone: child, index: 0, isCleanup: false });
   }
 
   add(undone: LiveStep, plan: Plan, isCleanup: boolean): void {
-    this.#registered.add({ undone, index: undone.undoSteps++, plan, isCleanup });
+    this.registered.add({ undone, index: undone.undoSteps++, plan, isCleanup });
+    undone.hasUndo ||= !isCleanup;
   }
 
   /** For a function that has failed, or must be undone. */
   undo(ending: Ending): void {
-    const execution = this.#execution;
-    this.#isFailing = true;
-    this.#isExposed = this.#hasStopped = false;
-    this.#due = [...this.#registered];
-    this.#unfinished = this.#due.map(({ undone }) => undone);
-    this.#ending = withDropped(ending, execution.steps.filter(({ deliveredAs }) => !deliveredAs));
-    execution.beginUndoing(this.#unfinished, ending.text);
-    const mustWait = this.#unfinished.some(({ kind, entry }) =>
+    const { execution } = this;
+    this.isFailing = true;
+    this.isExposed = this.hasStopped = false;
+    this.due = [...this.registered];
+    this.unfinished = this.due.map(({ undone }) => undone);
+    this.ending = withDropped(ending, execution.steps.filter(({ deliveredAs }) => !deliveredAs));
+    execution.beginUndoing(this.unfinished, ending.text);
+    const mustWait = this.unfinished.some(({ kind, entry }) =>
       !entry?.outcome && (kind !== "effect" || entry?.attempts !== 0));
     if (mustWait) execution.stopEffects();
   }
 
   /** For a function that has returned or restarted. */
   cleanUp(ending: Ending, isExposed: boolean): void {
-    const execution = this.#execution;
-    this.#ending = ending;
-    this.#isExposed = isExposed;
-    this.#unfinished = execution.steps.filter(isGivenUp);
-    for (const step of this.#unfinished) {
+    const { execution } = this;
+    this.ending = ending;
+    this.isExposed = isExposed;
+    this.unfinished = execution.steps.filter(isGivenUp);
+    for (const step of this.unfinished) {
       step.isWithdrawn = true;
       this.withdrawn.add(step);
     }
-    execution.stopGivenUp(this.#unfinished);
-    this.#due = [...this.#registered].filter((undo) => undo.isCleanup || isGivenUp(undo.undone));
-    for (const { undone } of this.#due) execution.watch(undone, "peek");
+    execution.stopGivenUp(this.unfinished);
+    this.due = [...this.registered].filter((undo) => undo.isCleanup || isGivenUp(undo.undone));
+    for (const { undone } of this.due) execution.watch(undone, "peek");
   }
 
   /** Returns the run's ending once there is nothing left to wait for. */
   proceed(): Ending | undefined {
     for (;;) {
-      if (this.#current?.watch) return undefined;
-      if (this.#current) this.#settle(this.#current);
-      this.#current = undefined;
-      if (this.#ending?.kind === "stuck") return this.#ending;
-      while (this.#unfinished.length > 0) {
-        if (this.#unfinished.at(-1)?.watch) return undefined;
-        this.#unfinished.pop();
+      if (this.current?.watch) return undefined;
+      if (this.current) this.settle(this.current);
+      this.current = undefined;
+      if (this.ending?.kind === "stuck") return this.ending;
+      while (this.unfinished.length > 0) {
+        if (this.unfinished.at(-1)?.watch) return undefined;
+        this.unfinished.pop();
       }
-      if (this.#isExposed && this.#execution.isCancelledByNow()) {
-        this.undo(cancelledEnding());
-      } else if (!this.#hasStopped) {
-        this.#hasStopped = true;
-        const due = this.#due.filter(({ plan }) => this.#isFailing || !plan);
-        if (due.some(isNeeded)) this.#start(planSleep(0, STOPPING));
-      } else {
-        const next = this.#due.at(-1);
-        if (!next) return this.#ending;
-        if (next.undone.watch) return undefined;
-        this.#due.pop();
-        this.#take(next);
-        if (this.#execution.ending) return this.#execution.ending;
-      }
+      const next = this.advance();
+      if (next !== "again") return next;
     }
+  }
+
+  /** While no step is unfinished. Returns as `proceed` does, unless it has moved on. */
+  protected advance(): Ending | "again" | undefined {
+    if (this.turnsToUndoing()) return "again";
+    if (!this.hasStopped) {
+      this.hasStopped = true;
+      const due = this.due.filter(({ plan }) => this.isFailing || !plan);
+      if (due.some(isNeeded)) this.start(planSleep(0, STOPPING));
+      return "again";
+    }
+    const next = this.due.at(-1);
+    if (!next) return this.ending;
+    if (next.undone.watch) return undefined;
+    this.due.pop();
+    this.take(next);
+    return this.execution.ending ?? "again";
+  }
+
+  protected turnsToUndoing(): boolean {
+    const isCancelled = this.isExposed && this.execution.isCancelledByNow();
+    if (isCancelled) this.undo(cancelledEnding());
+    return isCancelled;
   }
 
   /** After the run's end. The engine itself reports a failure that was never delivered. */
   report(): void {
     for (const step of this.withdrawn) {
-      const { state, held } = step.entry?.outcome ?? {};
-      if (!state) continue;
+      if (!step.entry?.outcome) continue;
       this.withdrawn.delete(step);
-      if (!isGivenUp(step) || step.undoSteps > 0 || held || step.plan.isQuery) continue;
-      if (state === "completed") {
-        reportStep(step, "was cancelled but has completed, and has no undo step");
-      } else {
-        this.#reportIfUncertain(step);
-      }
+      if (isGivenUp(step)) reportUnreceived(step);
     }
-    if (!this.#isFailing) return this.#execution.reportLateResults();
-    if (!this.#hasUndone || this.#hasReportedUncertain) return;
-    this.#hasReportedUncertain = true;
-    for (const step of this.#execution.steps) {
-      if (step.undoSteps === 0 && !step.hasThrown) this.#reportIfUncertain(step);
+    for (const step of this.isFailing ? [] : this.kept.splice(0)) {
+      reportStep(step, "has ended in a branch that had lost its race, and was not undone, " +
+        "because other work may depend on it; await that branch, or make it a child");
+    }
+    if (!this.hasUndone || this.#hasReportedRest) return;
+    this.#hasReportedRest = true;
+    for (const step of this.execution.steps) {
+      const isUncertain = step.entry?.outcome?.state === "uncertain";
+      const isUnreceived =
+        isUncertain ? !step.hasThrown : isGivenUp(step) || this.execution.unseen.isLate(step);
+      if (isUnreceived) reportUnreceived(step);
     }
   }
 
-  #reportIfUncertain(step: LiveStep): void {
-    if (step.entry?.outcome?.state !== "uncertain" || step.deliveredAs === 0) return;
-    if (!step.plan.isQuery) reportStep(step, "may have taken effect, and has no undo step");
-  }
-
-  #take(undo: Undo): void {
+  protected take(undo: Undo): void {
     const { undone, undone: { entry }, index, plan, isCleanup } = undo;
-    this.#registered.delete(undo);
+    this.registered.delete(undo);
     if (!plan) {
-      this.#hasUndone ||= this.#isFailing && entry?.outcome?.undone === true;
-      if (entry?.outcome?.held) this.#start(planUndoOfChild(entry));
+      this.hasUndone ||= this.isFailing && entry?.outcome?.undone === true;
+      if (entry?.outcome?.held) this.start(planUndoOfChild(entry));
     } else if (mayNeedUndo(undone)) {
       // The undo action gets this result, so it must be readable.
-      if (entry?.outcome?.state === "completed") this.#execution.decode(undone);
-      if (this.#execution.ending) return;
-      this.#hasUndone ||= this.#isFailing && !isCleanup;
-      this.#start(plan).undoes = { step: undone, index };
+      if (entry?.outcome?.state === "completed") this.execution.decode(undone);
+      if (this.execution.ending) return;
+      this.hasUndone ||= this.isFailing && !isCleanup;
+      this.start(plan).undoes = { step: undone, index };
     }
   }
 
   /** No forward step of a failing run may begin from now on, not even through `retry`. */
-  #start(plan: Plan): LiveStep {
-    if (!this.hasBegun) this.#ending &&= { ...this.#ending, repair: undefined };
-    if (this.#isFailing && plan.request.do === "sleep") this.#execution.stopEffects();
+  protected start(plan: Plan): LiveStep {
+    if (!this.hasBegun) this.ending &&= { ...this.ending, repair: undefined };
+    if (this.isFailing && !this.#hasStoppedEffects) this.execution.stopEffects();
+    this.#hasStoppedEffects = this.isFailing;
     this.hasBegun = true;
-    this.#current = this.#execution.record(plan, true);
-    this.#execution.watch(this.#current);
-    return this.#current;
+    this.current = this.execution.record(plan, true);
+    const isRead = this.isFailing || this.execution.hasRules8;
+    this.execution.watch(this.current, isRead ? "read" : "peek");
+    return this.current;
   }
 
-  #settle(step: LiveStep): void {
+  protected settle(step: LiveStep): void {
     const { state, text, undone = false } = step.entry?.outcome ?? {};
-    this.#hasUndone ||= this.#isFailing && undone;
+    this.hasUndone ||= this.isFailing && undone;
     if (state === "completed") return;
     const repair = repairOf([step]);
-    this.#ending = { kind: "stuck", text: `${step.label} has not succeeded: ${text}`, repair };
+    this.ending = { kind: "stuck", text: `${step.label} has not succeeded: ${text}`, repair };
   }
 }

@@ -1,20 +1,68 @@
-// What reaches only a branch that the function does not await: one that runs in the background, or
-// has lost a race. JavaScript cannot end such a branch.
+// Decides what the function has received when it returns. JavaScript cannot end a branch that runs
+// in the background or has lost a race, so such a branch still gets results and RunCancelled.
+//
+// The branch may have passed them on, as in a variable. So the function is *rehearsed*: a replica
+// replays it without them. If that ends in the same way, the function has not received them.
 
 import { RunCancelled } from "../../errors.js";
 import { watchHandlers } from "./awaiters.js";
+import type { Ending, Execution } from "./execution.js";
+import type { Verdict } from "./journal.js";
 import type { Entrant } from "./races.js";
-import type { LiveStep } from "./step.js";
+import type { LiveStep, Plan } from "./step.js";
+import { isGivenUp, mayNeedUndo } from "./undoing.js";
+
+/** What a rehearsal lacks, besides each RunCancelled of a wait. Steps are given by number. */
+export interface Omission {
+  readonly results: ReadonlySet<number>;
+  /** The steps that have started in reaction to any of this. */
+  readonly steps: ReadonlyMap<number, Plan>;
+}
+
+/** The results that a branch has got after it had lost, and the steps that it has then started. */
+interface LateWork {
+  readonly steps: LiveStep[];
+  /** It has gone on to a step that nothing undoes, such as a shipment after a payment. */
+  isFinal: boolean;
+}
+
+/** If the function depends on some of its losers, this many are rehearsed one by one. */
+const SINGLE_REHEARSALS_MAX = 20;
+
+const numberOf = ({ entry }: LiveStep): number => entry?.number ?? 0;
+
+function isFinal(step: LiveStep): boolean {
+  return step.isWork && mayNeedUndo(step) && !step.hasUndo && !step.entry?.outcome?.held;
+}
+
+/** Yields after it has begun a slice. */
+function* rehearse(execution: Execution, late: readonly LateWork[]): Generator<void, Execution> {
+  const results = new Set(late.flatMap(({ steps }) => steps.map(numberOf)));
+  const steps = new Map<number, Plan>();
+  for (const step of execution.steps) {
+    if (step.cause === "cancellation" || (step.cause && results.has(numberOf(step.cause)))) {
+      results.add(numberOf(step));
+      steps.set(numberOf(step), step.plan);
+    }
+  }
+  const replica = execution.replicaWithout({ results, steps });
+  while (replica.next()) yield;
+  return replica;
+}
 
 export class Unseen {
-  /** Those that have ended no such branch. */
+  /** Those that are not known to have ended a branch that nothing awaits. */
   readonly #cancellations = new Set<unknown>();
   /** The steps whose results have gone to a branch after it had lost. */
   readonly #late = new Map<LiveStep, Entrant>();
 
-  /** Node.js reports the end of a branch only before the next turn of its event loop. */
-  get hasReceivedCancellation(): boolean {
-    return this.#cancellations.size > 0;
+  get hasLateResults(): boolean {
+    return this.#late.size > 0;
+  }
+
+  /** Its result has gone to a branch that had lost, and that was not awaited again. */
+  isLate(step: LiveStep): boolean {
+    return this.#late.get(step)?.isSeen === false;
   }
 
   newCancellation(): RunCancelled {
@@ -30,17 +78,63 @@ export class Unseen {
   }
 
   noteLateResult(step: LiveStep, loser: Entrant): void {
-    this.#late.set(step, loser);
+    if (step.isWork && !this.#late.has(step)) this.#late.set(step, loser);
   }
 
   noteWait(step: LiveStep): void {
     this.#late.delete(step);
   }
 
-  /** Those of which neither the step nor its branch was awaited again. */
-  takeLateResults(): LiveStep[] {
-    const steps = [...this.#late].flatMap(([step, { isSeen }]) => (isSeen ? [] : [step]));
-    this.#late.clear();
-    return steps.filter(({ isRead }) => isRead);
+  /** For a function that has returned or restarted. Yields after it has begun a slice. */
+  *judge(execution: Execution, ending: Ending): Generator<void, Verdict> {
+    const after = execution.steps.length;
+    const endsAlike = ({ ending: other }: Execution): boolean =>
+      other?.kind === ending.kind && other.text === ending.text;
+    if (this.#cancellations.size > 0) {
+      const replica = yield* rehearse(execution, []);
+      if (!endsAlike(replica) || replica.cancellations > 0) return { after, isCancelled: true };
+    }
+    const all = this.#lateWork(execution.steps);
+    const open = new Set(all);
+    let unused: LateWork[] = [];
+    let givenUp: number[] = [];
+    const singles = all.slice(0, SINGLE_REHEARSALS_MAX).map((one) => [one]);
+    for (const batch of [all.filter((one) => !one.isFinal), ...singles]) {
+      if (!batch.some((one) => open.has(one))) continue;
+      const replica = yield* rehearse(execution, [...unused, ...batch]);
+      if (endsAlike(replica) && !batch.some((one) => one.isFinal)) {
+        unused = [...unused, ...batch];
+        // Such as the earlier members of a `Promise.all` that a late result has completed.
+        givenUp = replica.steps.filter(isGivenUp).map(numberOf);
+      } else if (batch.length > 1 || !replica.hasStalled) {
+        continue; // Otherwise the function has waited for this result by another way.
+      }
+      for (const one of batch) open.delete(one);
+    }
+    const stepsOf = (late: Iterable<LateWork>): LiveStep[] =>
+      [...late].flatMap(({ steps }) => steps).filter(({ isWork }) => isWork);
+    return {
+      after,
+      givenUp: [...new Set([...givenUp, ...stepsOf(unused).map(numberOf)])],
+      kept: stepsOf(open).filter(({ isRead, hasWon }) => isRead || hasWon).map(numberOf),
+    };
+  }
+
+  /** Of the losers that were not awaited again. */
+  #lateWork(steps: readonly LiveStep[]): LateWork[] {
+    const byLoser = new Map<Entrant, LateWork>();
+    const byStep = new Map<unknown, LateWork>();
+    for (const step of steps) {
+      const loser = this.#late.get(step);
+      let work = byStep.get(step.cause);
+      if (work) {
+        work.isFinal ||= isFinal(step);
+      } else if (loser && !loser.isSeen) {
+        byLoser.set(loser, (work = byLoser.get(loser) ?? { steps: [], isFinal: false }));
+      }
+      work?.steps.push(step);
+      if (work) byStep.set(step, work);
+    }
+    return [...byLoser.values()];
   }
 }
