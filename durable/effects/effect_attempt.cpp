@@ -36,8 +36,13 @@ attempt_result run_attempt(const app_definition& app, const effect_attempt& effe
   if (definition == nullptr) return retry("this node's program has no effect " + effect.name);
   try {
     auto outcome = definition->run(effect.request, current);
-    if (!outcome) return {.failure = as_final(std::move(outcome).error()), .is_rejection = true};
-    return {.value = *std::move(outcome)};
+    if (outcome) return {.value = *std::move(outcome)};
+    // A handler may pass on a client's error, and an outage must not count as a rejection.
+    const auto code = outcome.error().code;
+    if (is_retriable(code) || code == error_code::outcome_unknown) {
+      return retry(std::move(outcome).error().message);
+    }
+    return {.failure = as_final(std::move(outcome).error()), .is_rejection = true};
   } catch (const std::exception& e) {
     auto thrown = retry(e.what());
     thrown.causes = causes_of(e);
