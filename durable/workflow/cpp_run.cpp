@@ -136,6 +136,10 @@ void cpp_run::conclude(const replay& pass, pass_result result) {
   auto unread = pass.unread_steps();
   for (const auto number : has_rules_8() ? pass.steps_in_doubt() : std::vector<step_number>()) {
     std::erase(unread, number);
+    if (journal_.step(number).state == step_state::completed) {
+      report_cancelled(number);
+      continue;
+    }
     const auto& request = journal_.step(number).request;
     backend_.add_dead_letter(request.name, describe_step(number, request) +
                                                " may have taken effect, and has no undo step");
@@ -150,9 +154,6 @@ void cpp_run::report_cancelled(step_number unread) {
   const bool is_unknown = (step.has(record_flag::may_have_run) && !has_rules_8()) ||
                           (step.state == step_state::uncertain && !step.has_never_run());
   if (!has_completed && !is_unknown) return;
-  const auto* const called =
-      handler_in(backend_.active_schema(), step.request.type, step.request.name);
-  if (step.request.kind == step_kind::call && called != nullptr && called->is_query) return;
   backend_.add_dead_letter(step.request.name,
                            describe_step(unread, step.request) + " was cancelled but " +
                                (has_completed ? "has completed" : "may have run") +

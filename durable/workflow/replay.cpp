@@ -91,6 +91,8 @@ replay::replay(run_store& store)
   for (step_number number = 1; store_.has_rules_8() && number <= recorded_steps_; ++number) {
     if (is_trouble(journal_.step(number))) troubled_.push_back(number);
   }
+  std::ranges::sort(troubled_, {},
+                    [&](step_number number) { return journal_.step(number).ended.number; });
 }
 
 // ---- the pass ----------------------------------------------------------------------------------
@@ -642,6 +644,8 @@ bool replay::hides_outcome(step_number number) {
     see_cancellation();
     return true;
   }
+  // The function has ended these retries itself, and no repair could repeat the step.
+  if (uses_[number - 1].is_cancelled && step.state == step_state::uncertain) return false;
   if (is_trouble(step)) end_pass(stuck_pass(why_unsuccessful(number)));
   return false;
 }

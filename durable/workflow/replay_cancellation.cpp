@@ -43,7 +43,10 @@ pass_result replay::cancelled_pass() {
 
 /// The steps that were recorded before the cancellation are the same in each pass.
 bool replay::refuses_steps() const {
-  return store_.is_stopping() && shields_ == 0 &&
+  // A refused send dooms the run but cannot throw, so the function must not go on to a shield.
+  const bool owes_exception =
+      store_.has_rules_8() && has_refused_send_ && !has_thrown_cancelled_ && !has_function_ended_;
+  return store_.is_stopping() && (shields_ == 0 || owes_exception) &&
          uses_.size() >= journal_.totals().steps_before_cancellation;
 }
 
@@ -63,11 +66,16 @@ bool replay::is_interruptible(std::span<const step_number> steps) const {
 bool replay::is_ended_by_cancellation(step_number number) const {
   const auto& recorded = journal_.step(number);
   if (!store_.is_stopping() || uses_[number - 1].is_shielded) return false;
-  if (store_.has_rules_8() && (recorded.state == step_state::abandoned || is_trouble(recorded))) {
-    return true;
+  const auto cancelled_at = journal_.cancellation().number;
+  const bool is_uncertain = recorded.state == step_state::uncertain;
+  if (store_.has_rules_8()) {
+    // A pass before the cancellation may have thrown this step's step_uncertain.
+    if (is_uncertain && uses_[number - 1].is_cancelled) {
+      return std::max(recorded.ended.number, last_consumed_) >= cancelled_at;
+    }
+    if (recorded.state == step_state::abandoned || is_trouble(recorded)) return true;
   }
-  return recorded.state == step_state::uncertain &&
-         recorded.ended.number > journal_.cancellation().number;
+  return is_uncertain && recorded.ended.number > cancelled_at;
 }
 
 void replay::see_cancellation() {

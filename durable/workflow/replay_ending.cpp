@@ -9,6 +9,16 @@
 
 namespace troupe::durable {
 
+namespace {
+
+bool calls_query(const app_definition& app, const step_request& request) {
+  const auto* receiver = request.kind == step_kind::call ? app.find_actor(request.type) : nullptr;
+  const auto* handler = receiver == nullptr ? nullptr : receiver->find_handler(request.name);
+  return handler != nullptr && handler->is_query;
+}
+
+}  // namespace
+
 pass_result replay::end_by_rules_8(pass_result ended) {
   using end = pass_result::end;
   const bool has_failed = ended.how == end::failed || has_thrown_cancelled_;
@@ -31,7 +41,7 @@ bool replay::is_given_up(step_number number) const {
   const bool is_rejected =
       step.state == step_state::failed && !step.has(record_flag::threw | record_flag::may_have_run);
   const bool is_received = use.is_returned && (step.state == step_state::completed || is_rejected);
-  return does_work(step.request) && !is_received;
+  return does_work(step.request) && !is_received && !calls_query(store_.app, step.request);
 }
 
 /// The record of a demand has no time, unlike that of an operator who cancels a stuck run. A
@@ -79,7 +89,12 @@ pass_result replay::undo_run(pass_result failed) {
   for (const auto& undo : undos_) {
     if (journal_.step(undo.undone).state == step_state::pending) has_begun_undoing_ = true;
     await_end(undo.undone);
-    uses_[undo.undone - 1].is_returned = true;  // so its failure needs no report
+    // It needs no report, unless it is a child whose work stays.
+    auto& use = uses_[undo.undone - 1];
+    const auto& step = journal_.step(undo.undone);
+    if (use.has_undo || step.state != step_state::completed || step.has(record_flag::held)) {
+      use.is_returned = true;
+    }
   }
   if (std::ranges::any_of(undos_, [&](const undo_step& undo) { return is_due(undo); })) {
     has_begun_undoing_ = true;
@@ -96,31 +111,26 @@ pass_result replay::undo_run(pass_result failed) {
 
 bool replay::is_due(const undo_step& undo) const {
   const auto& step = journal_.step(undo.undone);
-  if (!undo.is_own) {
-    return step.has(record_flag::held | record_flag::left_work) &&
-           !uses_[undo.undone - 1].is_undone;
-  }
+  if (!undo.is_own) return step.has(record_flag::held | record_flag::left_work);
   return step.request.kind == step_kind::child ? step.state == step_state::completed
                                                : needs_undoing(step);
 }
 
-/// A child undoes itself before its cleanup steps run, although it was registered first.
 bool replay::take_undo(const undo_step& undo) {
-  bool has_undone = false;
-  const auto step = journal_.step(undo.undone);
-  const bool is_unwanted = has_begun_undoing_ || uses_[undo.undone - 1].is_given_up;
-  if (step.has(record_flag::held) && is_unwanted && !uses_[undo.undone - 1].is_undone) {
-    const auto arguments = encode_value(undo.undone);
-    const step_request request{step_kind::child, undo_child_name, step.request.type,
-                               step.request.key, arguments};
-    const auto asking = start([&] { return repeat_or_start(request); });
-    await_success(asking);
-    uses_[undo.undone - 1].is_undone = true;
-    has_undone = journal_.step(asking).has(record_flag::undone);
+  if (undo.is_own) {
+    if (!is_due(undo)) return false;
+    await_success(start([&] { return repeat_or_start(undo.request); }));
+    return !undo.is_cleanup;
   }
-  if (!undo.is_own || !is_due(undo)) return has_undone;
-  await_success(start([&] { return repeat_or_start(undo.request); }));
-  return has_undone || !undo.is_cleanup;
+  const auto child = journal_.step(undo.undone);  // a copy, because a new step moves the others
+  if (!child.has(record_flag::held)) return false;
+  const auto arguments = encode_value(undo.undone);
+  const step_request request{step_kind::child, undo_child_name, child.request.type,
+                             child.request.key, arguments};
+  const auto asking = start([&] { return repeat_or_start(request); });
+  await_success(asking);
+  uses_[undo.undone - 1].is_undone = true;
+  return journal_.step(asking).has(record_flag::undone);
 }
 
 void replay::await_end(step_number number) {
@@ -147,8 +157,10 @@ std::vector<step_number> replay::steps_in_doubt() const {
   for (step_number number = 1; has_undone_ && number <= uses_.size(); ++number) {
     const auto& use = uses_[number - 1];
     const auto& step = journal_.step(number);
-    if (step.state == step_state::uncertain && !step.has_never_run() && does_work(step.request) &&
-        !use.has_undo && !use.is_given_up && use.thrown_at == 0) {
+    if (use.has_undo || use.is_given_up || !does_work(step.request)) continue;
+    const bool is_unknown =
+        step.state == step_state::uncertain && !step.has_never_run() && use.thrown_at == 0;
+    if (is_unknown || (step.state == step_state::completed && is_given_up(number))) {
       numbers.push_back(number);
     }
   }

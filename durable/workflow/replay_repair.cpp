@@ -34,7 +34,8 @@ bool replay::blocks_function(step_number number) const {
 /// stops at the same place, whatever has arrived since.
 void replay::stop_at_trouble(std::uint32_t before) {
   for (const auto number : troubled_) {
-    if (!blocks_function(number) || journal_.step(number).ended.number > before) continue;
+    if (journal_.step(number).ended.number > before) return;  // they are in the order of arrival
+    if (!blocks_function(number)) continue;
     end_pass({.how = pass_result::end::stuck, .text = why_unsuccessful(number)});
   }
 }

@@ -93,7 +93,7 @@ TEST_CASE("a handler's exception makes the run stuck at once, and no code can ca
   CHECK(c.total() == 13);
 }
 
-TEST_CASE("a run that is cancelled while stuck in a shield is either undone or shipped") {
+TEST_CASE("a cancellation does not undo a run that is stuck in a shield") {
   const bool is_call_shielded = GENERATE(true, false);
   shop c([is_call_shielded](workflow& w, const job&) {
     const auto take = [&] { static_cast<void>(w.call<tally>("t", add{13})); };
@@ -105,12 +105,12 @@ TEST_CASE("a run that is cancelled while stuck in a shield is either undone or s
     });
   });
   CHECK_THAT(c.start_and_end(), Contains("stuck"));
-  c.down = {"refund"};
-  c.send(workflow::cancel{});
+  CHECK_THAT(c.cancel(), Catch::StartsWith("stuck") && Contains("its cancellation waits"));
+  c.sim.rolling_upgrade(scripted_app<scripted>({.version = 2}).actors<step_limits>());
   c.sim.run_for(5s);
-  c.down.clear();
-  CHECK(c.end() == (is_call_shielded ? cancelled : "completed: ship"));
-  CHECK(c.echoes() == (is_call_shielded ? "charge refund " : "charge ship "));
+  CHECK(c.resume() == "completed: ship");
+  CHECK(c.echoes() == "charge ship ");
+  CHECK(c.total() == (is_call_shielded ? 13 : 0));
 }
 
 TEST_CASE("a child's key in use or a missing run makes the run stuck until it is resumed") {
@@ -171,6 +171,20 @@ TEST_CASE("an uncaught step_uncertain makes the run stuck, although its step has
   const bool resumes = GENERATE(true, false);
   CHECK((resumes ? c.resume() : c.cancel()) == (resumes ? "completed: charge" : cancelled));
   CHECK(c.echoes() == (resumes ? "charge " : "charge refund "));
+}
+
+TEST_CASE("an effect that passes on a client's transient error is retried, and undoes nothing") {
+  const auto code = GENERATE(error_code::outcome_unknown, error_code::unreachable);
+  shop c([](workflow& w, const job&) {
+    charge(w).get();
+    return act(w, "ship");
+  });
+  c.sim.stub<echo>([code](const echo& e, const attempt& current) -> outcome<std::string> {
+    if (e.text == "ship" && current.number == 1) return raft::unexpected(error{code, "lost", {}});
+    return e.text;
+  });
+  CHECK(c.start_and_end() == "completed: ship");
+  CHECK(c.echoes() == "charge ship ");
 }
 
 // ---- an undo step runs until it succeeds -------------------------------------------------------
@@ -299,6 +313,60 @@ TEST_CASE("work that is given up and has no undo step is a dead letter") {
   CHECK(c.dead_letters() == 1);
 }
 
+TEST_CASE("work that completes after its deadline is a dead letter if the run is then undone") {
+  const bool is_child = GENERATE(true, false);
+  const bool is_awaited = GENERATE(true, false);
+  shop c([is_child, is_awaited](workflow& w, const job& input) -> std::string {
+    if (!input.text.empty()) return act(w, "ship");
+    charge(w).get();
+    const auto shipped = is_child ? child(w, "parcel") : w.effect(echo{"ship"});
+    if (is_awaited && shipped.get_for(1s)) return "shipped";
+    w.sleep(5s).get();
+    throw step_failed("too late");
+  });
+  c.down = {"ship"};
+  c.start();
+  c.down.clear();
+  CHECK(c.end() == "failed: too late");
+  CHECK(c.echoes() == "charge ship refund ");
+  CHECK(c.dead_letters() == (is_awaited ? 1U : 0U));
+}
+
+TEST_CASE("a wait for a cancelled step throws step_uncertain, also after a later cancellation") {
+  shop c([](workflow& w, const job&) {
+    const auto paid = charge(w);
+    if (!paid.get_for(1s)) paid.cancel();
+    try {
+      return paid.get();
+    } catch (const step_uncertain&) {
+      w.effect(echo{"invoice"}).undo(echo{"void"}).get();
+    }
+    return wait_for_note(w);
+  });
+  c.down = {"charge"};
+  c.start();
+  if (GENERATE(true, false)) {
+    CHECK(c.cancel() == cancelled);
+    CHECK(c.echoes() == "charge invoice void refund ");
+    return;
+  }
+  c.send(note{"invoiced"});
+  CHECK(c.end() == "completed: invoiced");
+  CHECK(c.echoes() == "charge invoice refund ");
+}
+
+TEST_CASE("a run does not wait for a query that has missed its deadline") {
+  shop c([](workflow& w, const job& input) -> std::string {
+    if (!input.text.empty()) return wait_for_note(w);
+    return w.call<scripted>("other", workflow::status{}).get_for(1s) ? "answered" : "unanswered";
+  });
+  REQUIRE(c.sim.call(c.sim.ref<scripted>("other"), job{"other"}));
+  REQUIRE(c.control(action::pause, "other").empty());
+  CHECK(c.start_and_end() == "completed: unanswered");
+  REQUIRE(c.control(action::resume, "other").empty());
+  CHECK(c.dead_letters() == 0);
+}
+
 // ---- undoing begins only if work was lost, and only once nothing runs --------------------------
 
 TEST_CASE("a run completes if its last step succeeds despite a cancellation") {
@@ -318,6 +386,37 @@ TEST_CASE("a run completes if its last step succeeds despite a cancellation") {
   CHECK(c.cancel() == "completed: ship");
   CHECK(c.echoes() == "charge mail ship ");
   CHECK(c.dead_letters() == 1);  // the mail
+}
+
+TEST_CASE("no shielded step follows a refused send, until the function has got run_cancelled") {
+  shop c([](workflow& w, const job&) {
+    charge(w).get();
+    w.shielded([&] { w.sleep(5s).get(); });
+    w.send<tally>("t", add{1});
+    try {
+      return w.shielded([&] { return act(w, "ship"); });
+    } catch (const run_cancelled&) {
+      return w.shielded([&] { return act(w, "apology"); });
+    }
+  });
+  c.start();
+  CHECK(c.cancel() == cancelled);
+  CHECK(c.echoes() == "charge apology refund ");
+  CHECK(c.total() == 0);
+}
+
+TEST_CASE("a child undoes itself at its own place in the order, after its cleanup step") {
+  shop c([](workflow& w, const job& input) {
+    if (!input.text.empty()) return charge(w).get();
+    const auto paid = child(w, "pay");
+    paid.get();
+    w.effect(echo{"ship"}).undo(echo{"recall"}).get();
+    paid.cleanup(echo{"close"});
+    return wait_for_note(w);
+  });
+  c.start();
+  CHECK(c.cancel() == cancelled);
+  CHECK(c.echoes() == "charge ship close recall refund ");
 }
 
 TEST_CASE("a race does not return a step that a cancellation has stopped") {
