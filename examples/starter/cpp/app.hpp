@@ -52,7 +52,8 @@ struct order {
     const auto confirmed = w.signal<confirm>().get_for(24h);
     // Like a cancellation, this fails the run, and the undo step above then returns the item.
     if (!confirmed) throw troupe::step_failed("not confirmed");
-    return w.effect(ship{p.item, confirmed->address}).get();
+    // Shipping has no undo step, so from here on it is too late to cancel.
+    return w.shielded([&] { return w.effect(ship{p.item, confirmed->address}).get(); });
   }
 };
 
