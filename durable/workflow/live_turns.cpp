@@ -11,6 +11,7 @@
 #include "durable/workflow/permits.hpp"
 #include "durable/workflow/run_progress.hpp"
 #include "durable/workflow/schema_lookup.hpp"
+#include "durable/workflow/step_search.hpp"
 
 namespace troupe::durable {
 
@@ -640,7 +641,7 @@ void live_run::end(const run_record& record, std::uint32_t worker_version) {
     const auto cancelled_at = journal_.cancellation().number;
     if (has_rules_8() && cancelled_at != 0 && live_.last_resume > cancelled_at &&
         state_.phase == run_phase::running && !stops_everything() &&
-        record.value.starts_with(invalid_records_start)) {
+        record.value.starts_with(invalid_records_start) && !is_in_shield(journal_)) {
       note_undoing();
       if (undo_if_work_is_lost()) return;
     }

@@ -12,6 +12,7 @@
 #include "durable/workflow/run_waiters.hpp"
 #include "durable/workflow/schema_lookup.hpp"
 #include "durable/workflow/signal_queue.hpp"
+#include "durable/workflow/step_search.hpp"
 #include "troupe/outcome.hpp"
 
 namespace troupe::durable {
@@ -30,17 +31,12 @@ encoded_outcome rejection(error_reason reason, std::string why) {
   return raft::unexpected(error{error_code::refused, std::move(why), {}, reason});
 }
 
-/// 0 if there is none.
-step_number first_pending_step(journal& of, const auto& is_wanted) {
-  constexpr std::size_t batch_steps = 256;
-  const auto& pending = of.totals().pending;
-  for (auto batch = pending.first(batch_steps); !batch.empty();
-       batch = pending.first(batch_steps, batch.back() + 1)) {
-    for (const auto number : batch) {
-      if (is_wanted(of.step(number).request)) return number;
-    }
-  }
-  return 0;
+/// As the second line, because the first identifies the error, and a long stack loses its end.
+std::string with_waiting_cancellation(std::string why) {
+  constexpr std::string_view note =
+      "\nthe run is stuck in a shield, so its cancellation waits; resume or terminate it";
+  if (why.find(note) == std::string::npos) why.insert(std::min(why.find('\n'), why.size()), note);
+  return why;
 }
 
 }  // namespace
@@ -251,17 +247,27 @@ encoded_outcome run_engine::await_result(std::uint64_t request_id, std::string_v
 
 encoded_outcome run_engine::cancel() {
   if (!is_unfinished()) return cancel_finished();
-  const bool undoes = backend_.supports(codec::feature::safe_undo) &&
-                      state_.phase == run_phase::stuck && can_undo();
+  const bool may_undo = backend_.supports(codec::feature::safe_undo) &&
+                        state_.phase == run_phase::stuck && can_undo();
+  const auto is_shielded = [&](step_number number) {
+    return journal_.step(number).has(record_flag::shielded);
+  };
+  const bool must_wait =
+      may_undo && has_rules_8() &&
+      (is_in_shield(journal_) || std::ranges::any_of(steps_to_repair(), is_shielded));
   if (journal_.cancellation().number == 0) {
     journal_.append({.kind = record_kind::cancellation, .time_ms = backend_.now_ms()});
     end_restart_wait();  // the function must decide again
     review_steps();
     proceed(record_kind::cancellation, {});
-  } else if (!undoes) {
+  } else if (!may_undo) {
     return unchanged();
   }
-  if (undoes) continue_run(true);
+  if (must_wait) {
+    show_error(with_waiting_cancellation(state_.error));
+  } else if (may_undo) {
+    continue_run(true);
+  }
   return save();
 }
 
@@ -487,7 +493,9 @@ void run_engine::complete(std::string_view result) {
                              : level_4_result_bytes_max;
   if (result.size() > bytes_max && journal_.form() != journal_form::single_field) {
     // Otherwise a cancellation could not end the run that this has made stuck.
-    if (has_rules_8() && journal_.cancellation().number != 0) return demand_undo();
+    if (has_rules_8() && journal_.cancellation().number != 0 && !is_in_shield(journal_)) {
+      return demand_undo();
+    }
     return become_stuck("the run's result has more than " + std::to_string(bytes_max) + " bytes");
   }
   if (journal_.form() == journal_form::single_field && result.size() > short_value_bytes_max &&
@@ -517,10 +525,10 @@ void run_engine::finish() {
   if (state_.phase == run_phase::completed) header.mark(run_mark::stopped, false);
   if (!header.has(run_mark::held)) {
     hold_for_owner();
-    // Its owner must not begin to undo while an attempt or a call of this run is in flight.
-    header.mark(run_mark::owes_report, has_rules_8() && header.has(run_mark::owned) &&
+    // Its parent must not begin to undo while an attempt or a call of this run is in flight.
+    header.mark(run_mark::owes_report, has_rules_8() && header.parent.id != 0 &&
                                            state_.phase == run_phase::failed &&
-                                           !journal_.totals().is_terminated && is_active());
+                                           !journal_.totals().is_terminated);
     if (header.parent.id != 0 && has_reported()) report_to_parent();
   }
   review_children();
@@ -604,8 +612,8 @@ void run_engine::keep_children() {
 
 /// Each command of a finished run may ask this, so it lists the steps only until it finds one.
 step_number run_engine::first_pending(step_kind kind) const {
-  return first_pending_step(journal_, [&](const step_request& one) {
-    return one.kind == kind && !awaits_other_run(one);
+  return first_pending_step(journal_, [&](const journal_step& one) {
+    return one.request.kind == kind && !awaits_other_run(one.request);
   });
 }
 
@@ -716,9 +724,9 @@ std::int64_t run_engine::retention_end_ms() const {
 
 bool run_engine::has_pending_work() {
   return backend_.supports(codec::feature::outstanding_steps) &&
-         first_pending_step(journal_, [](const step_request& one) {
-           return one.kind == step_kind::effect ||
-                  (one.kind == step_kind::call && !awaits_other_run(one));
+         first_pending_step(journal_, [](const journal_step& one) {
+           return one.request.kind == step_kind::effect ||
+                  (one.request.kind == step_kind::call && !awaits_other_run(one.request));
          }) != 0;
 }
 

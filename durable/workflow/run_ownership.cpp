@@ -8,6 +8,7 @@
 #include "durable/encoding/value_reader.hpp"
 #include "durable/workflow/held_children.hpp"
 #include "durable/workflow/run_engine.hpp"
+#include "durable/workflow/step_search.hpp"
 
 namespace troupe::durable {
 
@@ -15,6 +16,22 @@ namespace {
 
 /// A shorter wait for children is part of an ordinary restart.
 constexpr std::int64_t restart_wait_report_ms = 3'600'000;
+
+/// In one pass for all kinds, because each result of thousands of steps may ask this.
+bool has_running_step(journal& of, bool counts_calls) {
+  return first_pending_step(of, [&](const journal_step& one) {
+           const auto kind = one.request.kind;
+           return kind == step_kind::effect || kind == step_kind::child ||
+                  (counts_calls && kind == step_kind::call && !awaits_other_run(one.request));
+         }) != 0;
+}
+
+/// For a held child that its parent will never undo. A stopped one undoes itself after a release,
+/// which a termination must prevent.
+parent_order last_order_of(const journal& parent) {
+  const bool terminates = parent.header().has(run_mark::rules_8) && parent.totals().is_terminated;
+  return terminates ? parent_order::terminate : parent_order::release;
+}
 
 }  // namespace
 
@@ -124,7 +141,7 @@ std::uint32_t run_engine::note_child_end(const child_link& child, std::uint32_t 
   } else if (is_held && number != 0 && may_undo_children()) {
     hold_child(backend_, journal_.header(), child);
   } else if (is_held) {
-    send_order(child, parent_order::release);
+    send_order(child, last_order_of(journal_));
   }
   return (is_held ? record_flag::held : 0) | (has_left_work ? record_flag::left_work : 0) |
          ((marks & run_mark::undone) != 0 ? record_flag::undone : 0);
@@ -135,7 +152,7 @@ encoded_outcome run_engine::note_child_settled(const child_link& child, bool is_
   if (is_of_this_journal && may_undo_children()) {
     hold_child(backend_, journal_.header(), child);
   } else {
-    send_order(child, parent_order::release);
+    send_order(child, last_order_of(journal_));
   }
   return save_if_marked();
 }
@@ -230,8 +247,7 @@ bool run_engine::review_other_children() {
       stop_earlier_children(backend_, totals.is_terminated ? child_reach::all : cancelled, stop)) {
     return true;
   }
-  // A stopped child would undo itself after a release.
-  const auto frees = has_rules_8() && totals.is_terminated ? order : parent_order::release;
+  const auto frees = last_order_of(journal_);
   return is_strict() &&
          release_children(backend_, may_undo_children() ? &header : nullptr,
                           [&](const child_link& child) { send_order(child, frees); });
@@ -247,11 +263,12 @@ void run_engine::review_children() {
 // ---- as an owned child -------------------------------------------------------------------------
 
 bool run_engine::has_running_work() const {
-  return has_pending(step_kind::effect) || has_earlier_effects() || has_running_children();
+  return has_running_step(journal_, false) || has_earlier_effects() ||
+         has_earlier_children(backend_);
 }
 
 bool run_engine::is_active() const {
-  return has_running_work() || (has_rules_8() && has_pending(step_kind::call));
+  return (has_rules_8() && has_running_step(journal_, true)) || has_running_work();
 }
 
 bool run_engine::has_work_to_undo() {

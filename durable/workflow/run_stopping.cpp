@@ -6,6 +6,28 @@
 
 namespace troupe::durable {
 
+namespace {
+
+/// For a child that has failed. A function reports such effects only if it has undone something,
+/// but a child's parent may refund or replace its work all the same.
+void report_effects_in_doubt(journal& child, context_backend& backend) {
+  if (child.cancellation().number == 0 ||
+      child.header().has(run_mark::undone | run_mark::must_undo)) {
+    return;
+  }
+  for (step_number number = 1; number <= child.totals().steps; ++number) {
+    const auto& step = child.step(number);
+    if (step.request.kind != step_kind::effect || step.state != step_state::uncertain ||
+        step.has_never_run() || step.is_cancelled) {
+      continue;
+    }
+    backend.add_dead_letter(step.request.name, describe_step(number, step.request) +
+                                                   " may have taken effect, and has no undo step");
+  }
+}
+
+}  // namespace
+
 std::string_view word_of(parent_order order) {
   if (order == parent_order::release) return release_word;
   if (order == parent_order::stop) return stop_word;
@@ -156,6 +178,9 @@ encoded_outcome run_engine::stop_for_owner(bool reopens) {
   if (!is_unfinished() && !(reopens && header.has(run_mark::busy) && has_work_to_undo())) {
     return unchanged();
   }
+  // A parent repeats the order at many occasions. That must not undo a child that has since got
+  // stuck in a shield, as a second cancellation would.
+  if (header.has(run_mark::stopped)) return unchanged();
   header.mark(run_mark::stopped, header.has(run_mark::owned));
   if (!is_unfinished()) {
     demand_undo();
@@ -186,6 +211,7 @@ void run_engine::report_if_owed() {
   if (is_active() && !is_terminated && !header.is_deleted) return;
   if (is_terminated || is_active()) note_left_work();  // an attempt may still take effect
   header.mark(run_mark::owes_report, false);
+  if (!header.has(run_mark::left_work)) report_effects_in_doubt(journal_, backend_);
   report_to_parent();
 }
 

@@ -250,6 +250,62 @@ TEST_CASE("a failed child tells its parent only when its last attempt has ended"
   CHECK(s.last_record("a").contains("threw") == is_deleted);
 }
 
+TEST_CASE("a stopped child that undoes nothing reports an effect that may have run") {
+  const std::string outcome = GENERATE("uncertain", "failed");
+  run_tree s;
+  s.begin("a", {child_step(1, "b")});
+  s.play("b", {running_effect(1)});
+  s.command("a", "cancel");
+  s.play("b", {result_record(1, outcome), deliver_record(1), end_record("failed")});
+  CHECK(s.state_of("a", 1) == "abandoned");
+  REQUIRE(s.dead_letters().size() == (outcome == "uncertain" ? 1U : 0U));
+  if (outcome == "uncertain") {
+    CHECK_THAT(s.dead_letters().front().reason.message, Catch::Contains("may have taken effect"));
+  }
+}
+
+TEST_CASE("no cancellation undoes a run that is stuck in a shield") {
+  // The first step has trouble, the second is pending, and the third is the last. 0 is none.
+  const auto shielded = GENERATE(0U, 1U, 2U, 3U);
+  const std::string cancelled = GENERATE("a", "b");
+  CAPTURE(shielded, cancelled);
+  const auto effect = [&](std::uint32_t number) {
+    return named_step(number, "effect", "ship", {{"shielded", number == shielded}});
+  };
+  run_tree s;
+  s.begin("a", {child_step(1, "b")});
+  s.play("b", {effect(1), attempt_record(1), effect(2), effect(3), attempt_record(3),
+               result_record(3), result_record(1, "uncertain"),
+               R"({"kind":"end","phase":"stuck","error":"outage\nat ship","steps":[1],
+                   "can_undo":true})"});
+  s.command(cancelled, "cancel");
+  s.command("b", "cancel");
+  CHECK(s.status_of("b").at("cancel_requested") == true);
+  if (shielded == 0) {
+    CHECK(s.last_record("b").at("undoes") == true);
+    return;
+  }
+  CHECK(s.phase("b") == "stuck");
+  CHECK(s.error_of("b") ==
+        "outage\nthe run is stuck in a shield, so its cancellation waits; resume or terminate it\n"
+        "at ship");
+  s.command("b", "resume");
+  CHECK(s.state_of("b", 1) == "pending");
+  CHECK_FALSE(s.last_record("b").contains("undoes"));
+}
+
+TEST_CASE("a stopped child that gets stuck stays so until it is cancelled itself") {
+  run_tree s;
+  s.begin("a", {child_step(1, "b")});
+  s.command("a", "cancel");
+  s.play("b", {R"({"kind":"end","phase":"stuck","error":"outage","steps":[],"can_undo":true})"});
+  s.command("a", "resume");
+  s.play("a", {begins_undoing});
+  CHECK(s.phase("b") == "stuck");
+  s.command("b", "cancel");
+  CHECK(s.phase("b") == "running");
+}
+
 TEST_CASE("a run whose child was terminated is stuck before its first undo step") {
   run_tree s;
   s.begin("a", {child_step(1, "b")});
