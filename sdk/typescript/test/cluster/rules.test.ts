@@ -130,7 +130,6 @@ for (const remedy of ["resume", "cancel"] as const) {
 const TROUBLES: Record<string, Body> = {
   "a child's key that is in use": (w) => w.child(Job, "order", {}).catch(ignore),
   "a run that does not exist": (w) => w.workflow(Job, "none").result().catch(ignore),
-  "the same in a shield": (w) => w.shielded(() => w.workflow(Job, "none").result().catch(ignore)),
   "an uncaught deadline": (w) => w.signal("go").within(1000),
   async "an undo step on a child"(w) {
     try {
@@ -149,6 +148,19 @@ for (const [name, trouble] of Object.entries(TROUBLES)) {
     assert.deepEqual([await after(), done], [CANCELLED, ["charge", "refund"]]);
   });
 }
+
+test("a cancellation does not undo a run that is stuck in a shield", async (t) => {
+  const { run, after } = await start(t, async (w) => {
+    await charge(w);
+    await w.shielded(() => plain(w, "ship").catch(ignore));
+  }, { ship: "lost" });
+  assert.match(await after(DAY_MS), /^stuck: .*effect ship/);
+  await run.cancel();
+  assert.match(await after(), /^stuck: .*effect ship/);
+  faults.clear();
+  await run.resume();
+  assert.deepEqual([await after(), done], ["completed", ["charge", "ship"]]);
+});
 
 test("a rejected undo step stops the undoing until it succeeds", async (t) => {
   const { run, after } = await start(t, async (w) => {
@@ -366,12 +378,31 @@ test("a cancellation during the last step lets the run complete", async (t) => {
   assert.deepEqual([await after(), done], ["completed", ["charge", "ship"]]);
 });
 
+test("a deadline does not expose a shielded step to a cancellation", async (t) => {
+  const { run, after } = await start(t, async (w) => {
+    await charge(w);
+    const [shipment] = await w.shielded(() => [plain(w, "ship")] as const);
+    await shipment.within(MINUTE_MS);
+  }, { ship: "slow" });
+  await run.cancel();
+  assert.deepEqual([await after(), done], ["completed", ["charge", "ship"]]);
+});
+
 test("an uncertain step without an undo step is a dead letter of the undone run", async (t) => {
   const { run, after, letters } =
     await start(t, async (w) => [await charge(w), await plain(w, "ship")], { ship: "lost" });
   await run.cancel();
   assert.deepEqual([await after(), done], [CANCELLED, ["charge", "ship", "refund"]]);
   assert.match((await letters()).join(), /effect ship\) may have taken effect/);
+});
+
+test("a cancelled stuck run with nothing to undo reports its uncertain step", async (t) => {
+  const { run, after, letters } = await start(t,
+    (w) => w.options({ retries: 0, timeoutMs: 5000 }).step("ship", act, "ship").within(1000),
+    { ship: "slow" });
+  assert.match(await after(), /^stuck: .*StepTimeout/);
+  await run.cancel();
+  assert.deepEqual([await after(), (await letters()).length], [CANCELLED, 1]);
 });
 
 const SHIPMENTS: Record<string, Body> = {

@@ -275,9 +275,9 @@ test("live runs", async (t) => {
   await t.test("after a stop, outcomes in flight come first, and nothing else starts", async () => {
     const gate = new EventEmitter();
     const started = once(gate, "started");
-    const seen: unknown[] = [];
+    let seenAtEnd: unknown[] = [];
     const run = await start(async (w) => {
-      seen.length = 0;
+      const seen: unknown[] = [];
       const note = (step: PromiseLike<unknown>) => step.then(
         (value) => seen.push(value), (error) => seen.push(error instanceof RunCancelled));
       await Promise.all([note(w.sleep(HOUR_MS)), note(w.step("a", () => {
@@ -287,12 +287,12 @@ test("live runs", async (t) => {
       await note(w.call(Stock, w.key, "take", { count: 1 }));
       assert.throws(() => w.send(Stock, w.key, "take", { count: 1 }), RunCancelled);
       assert.throws(() => void w.restart({}), RunCancelled);
-      seen.push("end");
+      seenAtEnd = seen;
     });
     await started;
     await run.cancel();
     await assert.rejects(run.outcome(), { message: "the run was cancelled" });
-    assert.deepEqual(seen, ["done", true, true, "end"]);
+    assert.deepEqual(seenAtEnd, ["done", true, true]);
     assert.deepEqual(await run.states(), ["abandoned", "completed"]);
   });
 

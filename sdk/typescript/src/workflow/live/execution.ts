@@ -548,7 +548,9 @@ export class Execution {
   }
 
   within(step: LiveStep, ms: number): Promise<unknown> {
-    const deadline = this.start(planSleep(ms, DEADLINE));
+    // A cancellation that does not reach the step must not end the wait through its deadline.
+    const isShielded = currentScope()?.isShielded || (this.hasRules8 && step.isShielded);
+    const deadline = this.start(planSleep(ms, DEADLINE), isShielded);
     const read = (index: number, ended: LiveStep): unknown => {
       if (index > 0) throw timeoutOf(step.label, ms);
       return ended.kind === "effect" ? this.#read(ended) ?? null : this.#read(ended);
@@ -753,6 +755,8 @@ export class Execution {
     }
     const mustUndo = ending.kind === "failed" ||
       (ending.kind === "completed" && this.#cancellations > 0);
+    // Undoing waits for what it must. The engine reports a failure that is never delivered.
+    if (hasRules8) this.#inFlight.clear();
     if (mustUndo) this.#undoing.undo(ending);
     else this.#undoing.cleanUp(ending, this.#isExposed());
   }
