@@ -327,11 +327,14 @@ class app_check {
   void check_dead_letters() const {
     const auto letters = total(&shard_report::dead_letters);
     if (letters == 0) return;
-    const std::string what = total(&shard_report::are_dead_letters_full) == 0
-                                 ? "it has dead letters ("
-                                 : "it rejects calls, because it has too many dead letters (";
-    note(kind_named("dead_letters"), what + std::to_string(letters) + ")",
-         remedy().ctl("", {"app", "dead-letters", name_}).say("; then retry or drop them"));
+    remedy fix;
+    fix.ctl("", {"app", "dead-letters", name_}).say("; then retry or drop them");
+    note(kind_named("dead_letters"), "it has dead letters (" + std::to_string(letters) + ")", fix);
+    // Of another kind, because the alert for the letters may have been firing for weeks.
+    if (total(&shard_report::are_dead_letters_full) != 0) {
+      note(kind_named("app_unavailable"), "it rejects calls, because it has too many dead letters",
+           fix);
+    }
     // This count never falls, so it is a fault only until the remaining letters are resolved.
     if (const auto lost = total(&shard_report::dead_letters_dropped); lost != 0) {
       note(kind_named("dead_letters"),

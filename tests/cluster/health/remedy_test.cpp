@@ -116,6 +116,10 @@ std::vector<fault> faults_of_apps() {
         s.pauses = {{"type ", {1, 1}}, {"type t", {1, 1}}};
       }),
       in_shard([](auto& s) {
+        s.pauses = {{"exception", {1, 1, "t/k"}}, {"restart it waits", {1, 0, "t/k"}}};
+      }),
+      in_shard([](auto& s) { s.are_dead_letters_full = true; }),
+      in_shard([](auto& s) {
         s.pauses = {{"own_sends", {1, 1, "t/k"}}};
       })};
 }

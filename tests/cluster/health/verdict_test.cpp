@@ -382,11 +382,12 @@ TEST_CASE("each fault of an app is reported once, with its remedy") {
   CHECK_THAT(with_pause("own_sends", {2, 89'939'000, "t/k"}), Contains("(2 in all; t/k for 61 s)"));
   CHECK_THAT(with_pause("exception", {1, 5, "t/k"}),
              Contains("keeps throwing") && Contains("actor show shop t k"));
-  CHECK_THAT(lines_of(with([](auto&, s& x) {
-               x.dead_letters = 5;
-               x.are_dead_letters_full = true;
-             })),
-             Contains("it rejects calls"));
+  CHECK_THAT(
+      lines_of(with([](auto&, s& x) {
+        x.dead_letters = 5;
+        x.are_dead_letters_full = true;
+      })),
+      Contains("dead letters (5)") && Contains("app_unavailable: app shop: it rejects calls"));
   CHECK_THAT(with_pause("shard_full", {1, 5, "t/k"}), Contains("actor purge shop t k"));
   CHECK(with_pause("own_sends", {1, 89'940'000}).empty());
   CHECK(lines_of(with([](auto&, s& old) { old.dead_letters_dropped = old.last_gap_ms = 5; })) ==
