@@ -226,6 +226,11 @@ reply entry_run::operator()(const reset_time_command& /*reset*/) {
     if (!is_new_epoch_) begin_epoch(w_, codec::checksum64(entry_id_));
     w_.record.reset_epoch = w_.record.cursor.epoch;
   }
+  // Their next attempts, and health's report of them, would wait for the wrong time.
+  for (const auto& actor : longest_paused(w_.batch, w_.record.status, pause_reason::exception,
+                                          w_.limits.tick_rows_max)) {
+    end_pause(w_, actor);
+  }
   return finish_with_status();
 }
 

@@ -8,6 +8,7 @@
 #include "durable/reply_texts.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/channels.hpp"
+#include "durable/shard/queues/work_queues.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -98,22 +99,28 @@ error check_shard(const shard_write& w) {
   return over_limit("the shard", w.limits.work_bytes_soft, "waiting messages and effects");
 }
 
-/// No dead letter is deleted for space, so new work stops instead. An actor that has some still
-/// takes the calls that wait for their result, because one may repair the cause.
-error check_dead_letters(const shard_write& w, const actor_address& actor, bool is_async) {
-  if (!w.supports(codec::feature::kept_work)) return {};
-  constexpr auto what = "dead letters; retry or drop them";
-  const auto& status = w.record.status;
-  const auto own_limit = w.limits.actor_dead_letter_bytes_max;
-  if (is_async && status.dead_letters.bytes > own_limit &&
-      dead_letter_bytes_of(w, actor) > own_limit) {
-    return over_limit(actor_text(actor), own_limit, what);
-  }
+constexpr auto unresolved_letters = "dead letters; retry or drop them";
+
+bool has_letters_above(const shard_write& w, std::uint64_t limit) {
+  return w.supports(codec::feature::kept_work) && w.record.status.dead_letters.bytes > limit;
+}
+
+/// For work that would become a dead letter of `receiver` if it failed. Without this limit, one
+/// actor could stop its whole shard.
+error check_letters_of(const shard_write& w, const actor_address& receiver) {
+  const auto limit = w.limits.actor_dead_letter_bytes_max;
+  if (!has_letters_above(w, limit) || dead_letter_bytes_of(w, receiver) <= limit) return {};
+  return over_limit(actor_text(receiver), limit, unresolved_letters);
+}
+
+/// No dead letter is deleted for space, so new work stops instead. With `may_repair`, an actor that
+/// has some still takes the call, which may remove their cause.
+error check_letters_of_shard(const shard_write& w, const actor_address& actor, bool may_repair) {
   const auto limit = w.limits.dead_letter_bytes_max;
-  if (status.dead_letters.bytes <= limit || (!is_async && dead_letter_bytes_of(w, actor) != 0)) {
-    return {};
-  }
-  return over_limit(std::string(shard_start) + std::to_string(status.place.index), limit, what);
+  if (!has_letters_above(w, limit)) return {};
+  if (may_repair && dead_letter_bytes_of(w, actor) != 0) return {};
+  return over_limit(std::string(shard_start) + std::to_string(w.record.status.place.index), limit,
+                    unresolved_letters);
 }
 
 }  // namespace
@@ -145,8 +152,9 @@ error admit_call(shard_write& w, const handler_run& run) {
   // In a worker app, this is a call to a run, whose steps follow later.
   if (w.mode.has_workers || run.sets_timers() || !run.messages().empty() ||
       run.effect_bytes() > 0) {
-    if (auto why = check_dead_letters(w, run.actor(), false); why.code != error_code::ok)
-      return why;
+    // No pause stops a call, so the repairs would otherwise add letters without end.
+    auto why = check_letters_of_shard(w, run.actor(), !is_shard_full(w));
+    if (why.code != error_code::ok) return why;
   }
   if (run.sets_timers()) {
     if (auto why = check_receiver(w, run.actor()); why.code != error_code::ok) return why;
@@ -161,6 +169,7 @@ error admit_call(shard_write& w, const handler_run& run) {
   }
   for (const auto& message : run.messages()) {
     if (auto why = check_receiver(w, message.actor); why.code != error_code::ok) return why;
+    if (auto why = check_letters_of(w, message.actor); why.code != error_code::ok) return why;
   }
   return check_shard(w);
 }
@@ -168,11 +177,17 @@ error admit_call(shard_write& w, const handler_run& run) {
 error admit_to_inbox(shard_write& w, const call_command& call) {
   auto why = check_not_paused(w, call.actor);
   if (why.code == error_code::ok) why = check_receiver(w, call.actor);
-  if (why.code == error_code::ok) why = check_dead_letters(w, call.actor, call.is_async);
+  if (why.code == error_code::ok && call.is_async) why = check_letters_of(w, call.actor);
+  if (why.code == error_code::ok) why = check_letters_of_shard(w, call.actor, !call.is_async);
   return why.code == error_code::ok ? check_shard(w) : why;
 }
 
 error admit_retry(shard_write& w, const work_item& letter) {
+  // The other work may be paused because of the letters, and an operator need not drop any.
+  if (has_letters_above(w, w.limits.dead_letter_bytes_max) &&
+      work_bytes(w.record.status) <= w.limits.work_bytes_hard) {
+    return {};
+  }
   if (w.supports(codec::feature::inboxes)) return check_shard(w);
   const queues_of_level_2 queues(w, true);
   return letter.kind == work_kind::effect ? queues.check_effects()

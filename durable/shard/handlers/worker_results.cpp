@@ -211,10 +211,17 @@ void work_run::finish_turn(const finished_turn& done) {
   if (offset && done.basis.cursor.epoch >= w_.record.reset_epoch) {
     w_.record.status.now_ms = std::max(w_.now_ms(), done.basis.time_ms);
   }
+  // After going back, no retry can read a row of a later version, so adopt_first() holds the item.
+  const auto must_be_held = [&](const item_result& retry) {
+    return retry.failure.code != error_code::ok && scope_.earlier != nullptr &&
+           w_.supports(codec::feature::kept_work) &&
+           may_have_unreadable_rows(w_.batch, *scope_.earlier, active_, actor.type,
+                                    load_actor(w_.batch, w_.record, actor));
+  };
   ended_turn end{actor, done.lease};
   for (std::size_t i = 0; i < count && written_bytes_ < w_.limits.entry_written_bytes_max; ++i) {
     const auto& given = done.results[i];
-    if (given.how == result_kind::retry) {
+    if (given.how == result_kind::retry && !must_be_held(given)) {
       end.retry_ms = given.retry_ms;
       if (*offset == 0 && w_.supports(codec::feature::kept_work)) note_retry(actor, given);
       break;

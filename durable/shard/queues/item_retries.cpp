@@ -10,10 +10,14 @@
 #include "durable/shard/queues/timer_table.hpp"
 
 namespace troupe::durable {
+namespace {
+
+constexpr std::uint64_t shortest_ms = 100;
+constexpr std::uint64_t longest_ms = 60'000;
+
+}  // namespace
 
 void retry_first_item(shard_write& w, work_item first, error thrown) {
-  constexpr std::uint64_t shortest_ms = 100;
-  constexpr std::uint64_t longest_ms = 60'000;
   const auto age_ms = w.now_ms() - std::min(w.now_ms(), first.time_ms);
   const auto nominal_ms = std::clamp(age_ms, shortest_ms, longest_ms);
   const auto from_ms = std::max(nominal_ms / 2, shortest_ms);
@@ -22,7 +26,10 @@ void retry_first_item(shard_write& w, work_item first, error thrown) {
   const auto random = codec::checksum64(first.actor.key, std::to_string(w.now_ms()));
   first.failed_ms = w.now_ms() + from_ms + (random % (to_ms - from_ms + 1));
   const bool is_reported = w.supports(codec::feature::kept_work);
-  if (is_reported) first.reason = std::move(thrown);
+  if (is_reported) {
+    first.reason = std::move(thrown);
+    first.time_ms = std::min(first.time_ms, w.now_ms());  // so that it ages after a reset
+  }
   w.batch.put(first_inbox_key(backlog_of(w, first.actor)), encode_fields(first));
   set_pause(w, first.actor, is_reported ? pause_reason::exception : pause_reason::none);
   add_delayed(w, {.kind = work_kind::timer,
@@ -45,6 +52,10 @@ void note_worker_retry(shard_write& w, const actor_address& actor, const error& 
 }
 
 bool waits_for_retry(const shard_write& w, const work_item& first) {
+  // Such a pause is from before a reset of the time.
+  if (w.supports(codec::feature::kept_work) && first.failed_ms > w.now_ms() + longest_ms) {
+    return false;
+  }
   return w.supports(codec::feature::retried_exceptions) && first.failed_ms > w.now_ms();
 }
 

@@ -83,6 +83,24 @@ TEST_CASE("an actor whose handler keeps throwing is listed with the error until 
   CHECK(s.rows('v') + s.rows('b') + s.status().messages.bytes == 0);
 }
 
+TEST_CASE("the retries of a handler continue after a reset of the time") {
+  test_shard s;
+  s.stamp.time_ms += std::uint64_t{365} * 86'400'000;
+  const auto wrong_ms = s.stamp.time_ms;
+  s.call("a", {step{verb::send, "a", 0, {step{verb::fail, "down"}}}});
+  s.drain();
+  REQUIRE(s.status().next_tick_ms > wrong_ms);
+
+  s.stamp.time_ms = start_ms;
+  REQUIRE(s.apply(reset_time_command{}).success);
+  s.drain();
+  CHECK(s.status().backlogs.paused(pause_reason::exception).since_ms == start_ms);
+  CHECK(s.status().next_tick_ms <= start_ms + 150);
+  s.tick(10'000);
+  s.drain();
+  CHECK(s.status().next_tick_ms >= s.stamp.time_ms + 5000);
+}
+
 TEST_CASE("a request whose handler throws is retried only with TROUPE_RETRY_EXCEPTIONS") {
   const bool retries = GENERATE(true, false);
   test_shard s({}, retries ? retrying_probes() : probe_app());

@@ -98,6 +98,41 @@ TEST_CASE("above the limit of dead letters, calls that add work are rejected and
   CHECK(s.apply(sending).success);
 }
 
+TEST_CASE("calls that send to one actor cannot use up the shard's space for dead letters") {
+  test_shard s({.dead_letter_bytes_max = 1000, .actor_dead_letter_bytes_max = 250});
+  const auto sending = test_shard::call_of(GENERATE(as<std::string>{}, "a", "b"),
+                                           {{verb::send, "b", 0, {{verb::reject, "no"}}}});
+  for (int i = 0; i < 50; ++i) s.apply(sending);
+  CHECK(s.apply(sending).code == error_code::overloaded);
+  CHECK(s.status().dead_letters.bytes < 500);
+  CHECK(s.apply(test_shard::call_of("c", {send_note("d", "1")})).success);
+  CHECK(s.apply(test_shard::call_of("b", {{verb::note, "a repair"}})).success);
+}
+
+TEST_CASE("the calls of an actor with dead letters cannot add them without end") {
+  test_shard s({.dead_letter_bytes_max = 250});
+  for (int i = 0; i < 50; ++i) {
+    const auto receiver = i == 0 ? "a" : std::to_string(i);
+    s.apply(test_shard::call_of("a", {{verb::send, receiver, 0, {{verb::reject, "no"}}}}));
+  }
+  CHECK(s.status().dead_letters.bytes > 1000);
+  CHECK(s.status().dead_letters.bytes < 1250);
+  CHECK(s.apply(test_shard::call_of("a", {{verb::note, "a repair"}})).success);
+}
+
+TEST_CASE("dead letters can be retried although the work that they have paused fills the shard") {
+  test_shard s({.work_bytes_soft = 1, .dead_letter_bytes_max = 250});
+  const std::string large(1000, 'x');
+  const std::vector<step> early{{verb::reject_before, large, start_ms + 1}, {verb::note, "1"}};
+  s.call("a", {{verb::send, "b", 0, early}, {verb::set_timer, "t", 1, {send_note("c", "2")}}});
+  s.tick(1);
+  s.drain();
+  REQUIRE(s.status().backlogs.paused(pause_reason::shard_full).count == 1);
+  REQUIRE(s.apply(resolve_all_command{.retry = true}).success);
+  s.drain();
+  CHECK(s.notes("b") + s.notes("c") == "12");
+}
+
 TEST_CASE("a repeating timer pauses its actor before its dead letters fill the disk") {
   ticket_shard s({}, {.dead_letter_bytes_max = 250});
   const auto sends = GENERATE(true, false);

@@ -336,7 +336,8 @@ TEST_CASE("an earlier version keeps a row's later fields, and cannot read a late
 }
 
 TEST_CASE("after going back, a failed handler waits if a row may have a later enum value") {
-  const auto level = GENERATE(codec::group_level::level_4, codec::group_level::level_5);
+  const auto level =
+      GENERATE(codec::group_level::level_4, codec::group_level::level_5, codec::newest_group_level);
   const bool has_entry = GENERATE(false, true);
   const bool rejects = GENERATE(false, true);
   CAPTURE(has_entry, rejects);
@@ -352,9 +353,12 @@ TEST_CASE("after going back, a failed handler waits if a row may have a later en
   s.act(std::vector<json>(
       1, has_entry ? put_of("entries", 1, {{"mood", "wild"}}) : put_of("names", "a", 1)));
   activate(first);
-  REQUIRE(s.finish(s.next_turn(), rejects ? R"([{"reject":"no"}])" : R"([{"error":"unreadable"}])")
-              .empty());
-  const bool waits = level == codec::group_level::level_5 && has_entry && !rejects;
+  const bool waits = level != codec::group_level::level_4 && has_entry && !rejects;
+  // A worker that retries the exception must not block the actor instead.
+  const bool retries = level == codec::newest_group_level && waits;
+  const auto* const thrown =
+      retries ? R"([{"retry_ms":1,"error":"unreadable"}])" : R"([{"error":"unreadable"}])";
+  REQUIRE(s.finish(s.next_turn(), rejects ? R"([{"reject":"no"}])" : thrown).empty());
   CHECK(s.summary.turns.calls.empty() == waits);
   CHECK(s.turn_of("a").is_null());
   activate(second);
