@@ -379,7 +379,8 @@ def test_an_append_fits_the_limit_of_a_proxy_and_is_repeated_exactly():
     serve = dealer.respond
 
     async def proxy(request):
-        return web.Response(status=413) if request.content_length > 10_000 else await serve(request)
+        is_too_large = request.content_length > 1 << 14  # The lowest limit that a worker adapts to.
+        return web.Response(status=413) if is_too_large else await serve(request)
 
     dealer.respond = proxy
 
@@ -389,9 +390,10 @@ def test_an_append_fits_the_limit_of_a_proxy_and_is_repeated_exactly():
             while appends[-1].get("more"):
                 appends.append(await dealer.turn(str(len(appends)), len(appends)))
             assert await dealer.turn("again", len(appends) - 1) == appends[-1]
-            return [record["step"] for append in appends for record in append["records"]]
+            assert len(appends) > 1
+            return [record.get("step") for append in appends for record in append["records"]]
 
-    assert run(scenario()) == [1, 2, 3, 4] * 2
+    assert run(scenario()) == [None] + [1, 2, 3, 4] * 2  # The first has the run's options.
 
 
 def test_a_run_that_must_run_alone_waits_until_the_others_are_given_up():
@@ -536,6 +538,8 @@ def test_a_result_takes_one_request_unless_the_node_does_not_hold_it(holds, expe
 
     async def respond(request):
         routes.append(request.path.rpartition("/")[2])
+        if routes[-1] == "start":
+            return web.json_response({"started": True}, headers={"Troupe-Cursor": "c"})
         has_ended = (holds and "wait=" in request.headers.get("Prefer", "")
                      or routes[-2:-1] == ["events"])
         return web.json_response(STATUS if has_ended else {**STATUS, "phase": "running"},

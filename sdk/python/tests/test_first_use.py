@@ -124,7 +124,7 @@ def test_an_actor_can_be_saved_after_two_threads_have_compiled_its_tables():
         rows: troupe.Table[str, pay]
 
     declared = type_of(Ledger)
-    assert [declared.save(each) for each in gate.race(lambda: declared.load({}))] == [{}, {}]
+    assert [declared.save(each, {}) for each in gate.race(lambda: declared.load({}))] == [{}, {}]
 
 
 def test_two_threads_give_a_workflow_one_status_struct(monkeypatch):

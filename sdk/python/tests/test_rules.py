@@ -7,6 +7,7 @@ import os
 import pathlib
 import runpy
 from datetime import timedelta
+from typing import Annotated
 
 import pydantic
 import pytest
@@ -291,6 +292,57 @@ def test_given_up_work_that_nothing_undoes_is_one_dead_letter(shop, kind):
     assert "has no undo step" in letter
 
 
+@pytest.mark.parametrize("kind", ["effect", "child"])
+@pytest.mark.parametrize("later", ["nothing", "task", "step"])
+def test_a_payment_that_only_a_given_up_task_has_received_is_a_dead_letter(shop, kind, later):
+    def charge(w):
+        return slowly(shop, w, "charge").undo(shop.note, "refund")
+
+    async def order(w):
+        async def pay():
+            await step
+
+        async def check_out():
+            await asyncio.gather(pay())
+
+        step = charge(w) if kind == "effect" else w.child(shop.job, "payment")
+        await asyncio.wait([task := asyncio.create_task(check_out())], timeout=1)
+        await w.sleep(DAY)
+        if later != "nothing":
+            await (task if later == "task" else step)
+
+    shop.start(order=order, payment=charge)
+    assert (shop.end(after=2 * DAY)[0], shop.done) == ("completed", ["charge"])
+    assert ["is not undone" in each for each in letters(shop)] == [True] * (later == "nothing")
+
+
+def test_an_undone_run_reports_a_completed_step_that_it_has_neither_received_nor_undone(shop):
+    async def order(w):
+        async def check():
+            await w.sleep(SECOND)
+            await w.step("check", decline)
+
+        await shop.pay(w)
+        w.step("mail", shop.note, "mail")
+        await asyncio.gather(w.step("ship", shop.note, "ship"), check())
+
+    shop.start(order=order)
+    assert (shop.end(after=DAY), shop.done[-1]) == (("failed", "no", True), "refund")
+    letter, = letters(shop)
+    assert "step 3 (effect ship) was cancelled but has completed" in letter
+
+
+def test_a_winner_with_an_unknown_outcome_is_not_undone_unless_the_function_reads_that(shop):
+    async def order(w):
+        charge = w.options(retries=0).step("charge", shop.note, "charge").undo(shop.note, "refund")
+        if await w.race(charge, w.sleep(DAY)) is charge:
+            await w.step("ship", shop.note, "ship")
+
+    shop.down.add("charge")
+    shop.start(order=order)
+    assert (shop.end()[0], shop.done, len(letters(shop))) == ("completed", ["ship"], 1)
+
+
 # Rule 5.
 
 
@@ -329,7 +381,7 @@ def test_a_shield_to_the_end_holds_although_the_cancellation_stops_a_mail(shop, 
     assert letters(shop)
 
 
-def test_a_stuck_run_that_is_cancelled_in_a_shield_to_its_end_completes(shop):
+def test_a_run_that_is_stuck_in_a_shield_is_not_undone_and_completes_once_it_is_resumed(shop):
     async def order(w):
         await shop.pay(w)
         w.call(shop.clock, "c", shop.clock.ring, "mail")
@@ -340,6 +392,8 @@ def test_a_stuck_run_that_is_cancelled_in_a_shield_to_its_end_completes(shop):
     shop.start(order=order)
     assert shop.end()[0] == "stuck"
     shop.run("order").cancel()
+    assert (shop.end(after=3 * DAY)[0], shop.done) == ("stuck", ["charge"])
+    shop.run("order").resume()
     assert (shop.end(after=3 * DAY)[0], shop.done) == ("completed", ["charge", "ship"])
 
 
@@ -427,3 +481,20 @@ def test_a_run_gets_its_input_and_signals_as_they_were_sent_and_says_if_it_began
     assert run.start(Price(cents=1000)) is True
     run.signal(Price(cents=100))
     assert (run.result(), run.start(Price(cents=1000))) == ([1200, 120], False)
+
+
+class Invite(pydantic.BaseModel):
+    email: Annotated[str, pydantic.AfterValidator(str.lower)]
+
+
+def test_validators_normalise_an_input_and_a_signal_that_arrive_as_json(troupe_simulation):
+    app = troupe.App("a")
+
+    @app.workflow(signals=[Invite])
+    async def party(w: troupe.Workflow, host: Invite) -> list[str]:
+        return [host.email, (await w.signal(Invite)).email]
+
+    client = troupe_simulation(app, nodes=1).client
+    client.ref("a/party", "p").call("start", host={"email": "Ann@X"})
+    client.ref("a/party", "p").call("invite", email="Bob@X")
+    assert client.workflow(party, "p").result() == ["ann@x", "bob@x"]

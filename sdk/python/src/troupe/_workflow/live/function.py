@@ -32,7 +32,7 @@ from collections import defaultdict
 from collections.abc import Callable, Coroutine, Generator, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from datetime import datetime, timedelta
-from typing import Any, NoReturn, TypeGuard
+from typing import Any, NoReturn, cast
 
 from ..._definitions.workflows import WorkflowType
 from ..._errors import (Cancelled, Reject, RunCancelled, bounded, describe, details, leaves,
@@ -51,7 +51,8 @@ from .endings import DEADLINE_ADVICE, Endings
 from .executions import Execution, Plan, key_of, variables_for_attempts
 from .given_up import GivenUp
 from .journal import Entry, Journal, Record, is_deadline, label, only_waits
-from .loop import ONLY_STEPS, Ended, RunLoop, Task, is_shielded
+from .loop import ONLY_STEPS, Ended, Future, RunLoop, Task, is_shielded
+from .receipts import WON, Receipts
 from .records import check_of_arguments
 from .steps import CANCELLED, LiveStep, Watcher
 from .task_order import TaskOrder
@@ -78,13 +79,14 @@ class Function:
         self._seed = seed
         self._journal = journal
         self._clock = clock
-        self._loop = RunLoop(self)
+        self._given_up = GivenUp()
+        self.receipts = Receipts(self._given_up)
+        self._loop = RunLoop(self, self.receipts)
         self._arrivals = Arrivals(journal)
         self._endings = Endings()
         self._task_order = TaskOrder(journal)
         self._equal_effects: dict[tuple[str, str], int] = defaultdict(int)  # By name and check.
         self._cancelling: list[Entry] = []  # Until all branches wait.
-        self._given_up = GivenUp()
         self._time_ms: int = journal.start["time_ms"]
         self._steps = 0
         self._orders = itertools.count(1)
@@ -102,8 +104,6 @@ class Function:
         self._held: list[Callable[[], object]] = []  # Until no step is in flight.
         self._has_raised_cancelled = False
         self._cancelled_errors = 0
-        self._cancellations: list[RunCancelled] = []  # All that its tasks have got.
-        self._cancelled_tasks: list[Task] = []  # Those that one of them has ended.
         self._has_refused = False  # The cancellation has kept a step from starting.
         self._is_in_shield = False  # Its last step is shielded.
         self._has_cut_child = False  # It has read a child that was pending at the cancellation.
@@ -252,8 +252,6 @@ class Function:
             step._steps_at_delivery = self._steps
             self._journal.entries.pop(step._entry.number, None)
             self._in_flight.discard(step)
-            if step._callbacks:
-                step._note_waited_for()
         self._arrivals.wake(step)
 
     def _run(self) -> None:
@@ -267,8 +265,6 @@ class Function:
             loop.run_until_idle()
         while loop.failed:
             task = loop.failed.pop(0)
-            if self._cancellations:
-                self._cancelled_tasks.append(task)
             if not task.is_awaited:
                 self._check_branch(task)
             elif task._log_traceback:  # `gather` and `wait` may read its exception later.
@@ -282,7 +278,7 @@ class Function:
         if not loop.is_open:
             loop.unwind()
             if not self.end:  # It restarts, or has not obeyed the cancellation.
-                self._loop = RunLoop(self)
+                self._loop = RunLoop(self, self.receipts)
                 self._held.clear()
                 self._spawn(self._conclude(self._restart or records.failure(CANCELLED)))
 
@@ -358,11 +354,12 @@ class Function:
                     break
                 await asyncio.sleep(0)  # A task that was just created runs until it waits.
             self._is_ending = True
+            self.receipts.settle()
             is_interrupted = self._has_received_cancellation()
+            cast(Task, asyncio.current_task()).become_relay()  # The user's code has left it.
             while len(self._loop.tasks) > 1:
                 others = [task for task in self._loop.tasks if task is not asyncio.current_task()]
                 for task in others:
-                    task.wrapped = None  # The wait below is not one of the function's.
                     task.cancel()
                 await asyncio.wait(others)
             for task in self._unread + self._loop.failed:
@@ -426,13 +423,7 @@ class Function:
                 self._journal.write(record)
 
     def _has_received_cancellation(self) -> bool:
-        """It has not if the error has only ended a task that nothing awaits or reads."""
-        if not self._cancellations:
-            return False
-        ignored = {id(error) for task in self._cancelled_tasks + self._loop.failed
-                   if not task.is_seen and (task._log_traceback or task.waiters)
-                   for error in leaves(getattr(task, "_exception"))}
-        return any(id(each) not in ignored for each in self._cancellations)
+        return self._is_cancelled and self.receipts.has_cancellation
 
     def _is_exposed(self) -> bool:
         """Whether a cancellation undoes the function, which has returned or restarted."""
@@ -515,6 +506,7 @@ class Function:
             if self._is_open():
                 self._restart = records.checked({"kind": "restart", "input": given})
                 self._is_restart_shielded = is_shielded.get()
+                self.receipts.settle()
                 self._loop.is_open = False  # `_run` goes on with the cleanup steps.
                 may_be_undone = self._journal.is_cancel_requested and self._is_exposed()
                 if not (may_be_undone or self._given_up.steps()
@@ -534,10 +526,13 @@ class Function:
             if self._journal.is_strict and end.get("phase") not in ("stuck", "failed"):
                 if any(each.has_own_work for each in self._undos):
                     end["has_undo"] = True
-                if self.has_rules_8 and self._has_refused:
-                    end["refused"] = True
-                if end["kind"] == "end" and not self.has_rules_8 and any(
-                        each.step._reports("left_work") for each in self._undos):
+                if self.has_rules_8:
+                    self._given_up.note_kept(each.step for each in self._undos
+                                             if not each.runs_after_success)
+                    if self._has_refused:
+                        end["refused"] = True
+                elif end["kind"] == "end" and any(each.step._reports("left_work")
+                                                  for each in self._undos):
                     end["left_work"] = True
         self._loop.is_open = False
 
@@ -720,6 +715,7 @@ class Function:
 
     def _refuse_if_cancelled(self) -> None:
         if self._is_refused() and (error := self._cancelled_error(None)):
+            self.receipts.note_read(None, error)
             raise error
 
     def _cancelled_error(self, step: LiveStep[Any] | None) -> RunCancelled | None:
@@ -732,11 +728,7 @@ class Function:
         else:
             self._loop.is_open = False
             return None
-        return self.new_cancellation()
-
-    def new_cancellation(self) -> RunCancelled:
-        self._cancellations.append(error := RunCancelled(CANCELLED))
-        return error
+        return RunCancelled(CANCELLED)
 
     def _cancel_later(self, step: LiveStep[Any], future: "asyncio.Future[Any]") -> None:
         def cancel() -> None:
@@ -749,7 +741,7 @@ class Function:
         """Once the other branches have seen the outcomes of all steps in flight."""
         future = self._loop.create_future()
         self._cancel_later(step, future)
-        yield from future
+        yield from future.__await__()
 
     def shielded(self) -> AbstractContextManager[None]:
         return self._loop.shielded() if self._is_running() else nullcontext()
@@ -772,19 +764,6 @@ class Function:
             with execution.detecting_misuse() if execution else nullcontext():
                 raise RuntimeError(f"the function of a step cannot {action}")
 
-    def _is_own_wait(self, awaited: object) -> TypeGuard[LiveStep[Any]]:
-        """A task that only wraps a step, as in `gather`, reports what its own waiters do."""
-        return (isinstance(awaited, LiveStep) and self.has_rules_8 and self._loop.is_open
-                and getattr(asyncio.current_task(self._loop), "wrapped", None) is not awaited)
-
-    def note_awaited(self, awaited: object) -> None:
-        if self._is_own_wait(awaited):
-            awaited._is_awaited = True
-
-    def note_received(self, awaited: object) -> None:
-        if self._is_own_wait(awaited):
-            self._given_up.note_read(awaited)
-
     def watch(self, step: LiveStep[Any], watcher: Watcher) -> None:
         self._arrivals.watch(step, watcher)
 
@@ -799,7 +778,7 @@ class Function:
             yield
         if ended := [step for step in steps if step._is_delivered or is_race and step._order]:
             return min(ended, key=lambda step: step._order)
-        future = self._loop.create_future()
+        future = Future(self._loop)
 
         def wake(step: LiveStep[Any]) -> None:
             if not future.done():
@@ -827,12 +806,11 @@ class Function:
     @types.coroutine
     def race(self, steps: Sequence[LiveStep[Any]]) -> Generator[Any, None, LiveStep[Any]]:
         for step in steps:
-            self.note_awaited(step)
+            self.receipts.note_wait(step)
         winner = yield from self.wait(steps, is_race=True)
-        if winner._is_certain:
-            self.note_received(winner)
         if winner._ends_with_cancellation():
             yield from self.raise_cancelled(winner)
+        self.receipts.note_read(winner, WON)
         return winner
 
     def start_timer(self, delay_ms: int, ring: Callable[[], None],
@@ -870,7 +848,7 @@ class Function:
             step = self.step_type(self, Entry({**record, "step": 0}, 0), result)
             step._is_cancelled = step._is_delivered = True
             step._order = next(self._orders)
-            self._has_refused |= is_running
+            self._has_refused |= is_running and not (self.has_rules_8 and only_waits(record))
             return step
         journal = self._journal
         number = record["step"] = self._steps + 1

@@ -1,8 +1,9 @@
 """Knows which steps the function has given up on, and reports the work that nothing undoes."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any
 
+from .receipts import is_abandoned
 from .steps import LiveStep
 
 
@@ -13,16 +14,31 @@ class GivenUp:
         self._uncertain: set[LiveStep[Any]] = set()  # The function has got their StepUncertain.
         self._cancelled: list[LiveStep[Any]] = []  # Until they have ended, and been reported.
         self._doubtful: list[LiveStep[Any]] = []  # They count if their outcome is unknown.
+        self._readers: dict[LiveStep[Any], set[Any]] = {}  # The tasks, if a step can be undone.
+        self._stranded: list[LiveStep[Any]] = []
 
     def note_start(self, step: LiveStep[Any]) -> None:
         self._unreceived[step] = None
 
-    def note_read(self, step: LiveStep[Any]) -> None:
+    def note_awaited(self, step: LiveStep[Any]) -> None:
+        step._is_awaited = True
+
+    def note_read(self, step: LiveStep[Any], task: Any) -> None:
         if step._is_certain:
+            if step._undos or step._reports("held"):
+                self._readers.setdefault(step, set()).add(task)
             step._is_received = True
             self._unreceived.pop(step, None)
         elif step._is_delivered and not step._ends_with_cancellation():
+            step._is_received = False
             self._uncertain.add(step)
+
+    def note_win(self, step: LiveStep[Any], task: Any) -> None:
+        """The function may act on a race's winner without reading whether it has failed."""
+        if step._is_certain:
+            self.note_read(step, task)
+        elif not (step._is_given_up or step in self._uncertain):
+            step._is_received = True
 
     def note_cancelled(self, step: LiveStep[Any]) -> None:
         if not step._is_given_up:
@@ -31,7 +47,8 @@ class GivenUp:
 
     def steps(self) -> list[LiveStep[Any]]:
         """For a function that has ended. A step that it has never awaited continues."""
-        return [step for step in self._unreceived if step._is_awaited or step._is_given_up]
+        return [step for step in self._unreceived
+                if step._is_awaited and not step._is_received or step._is_given_up]
 
     def take_at_end(self) -> list[LiveStep[Any]]:
         """For a function that has returned or restarted."""
@@ -41,8 +58,16 @@ class GivenUp:
         self._doubtful += steps
         return steps
 
+    def note_kept(self, steps: Iterable[LiveStep[Any]]) -> None:
+        """The run has ended without undoing these. A task that the function has given up on may
+        have acted on one, so only an operator can tell whether it must be undone."""
+        self._stranded = [step for step in dict.fromkeys(steps) if step._state == "completed"
+                          and all(map(is_abandoned, self._readers.get(step, [None])))]
+
     def note_undone(self) -> None:
         """The run has undone its steps, although one without an undo step may have run."""
+        for step in self.steps():
+            self.note_cancelled(step)
         self._doubtful += [step for step in self._unreceived if step not in self._uncertain]
 
     def take_problems(self) -> Iterator[tuple[LiveStep[Any], str]]:
@@ -53,6 +78,9 @@ class GivenUp:
             if (step._is_unwanted and step._state == "completed"
                     and not (step._undos or step._reports("held"))):
                 yield step, f"{step} was cancelled but has completed, and has no undo step"
+        stranded, self._stranded = self._stranded, []
+        for step in stranded:
+            yield step, f"{step} is not undone, but only a task that was given up has its result"
         for step in doubtful:
             if step._is_delivered and step._state == "uncertain" and not step._undos:
                 yield step, f"{step} may have taken effect, and has no undo step"

@@ -4,18 +4,24 @@ import asyncio
 import contextlib
 import contextvars
 import inspect
+import sys
 import weakref
 from collections import deque
-from collections.abc import Awaitable, Callable, Coroutine, Generator, Iterator
+from collections.abc import Awaitable, Callable, Coroutine, Iterator
+from types import FrameType
 from typing import TYPE_CHECKING, Any, NoReturn, Protocol
 
 from ..._errors import locate
+from ..context import Workflow
+from .receipts import Observed, Receipts, observe_gathering
+from .steps import LiveStep
 
 ONLY_STEPS = "a workflow can await only its own steps; use w.step for I/O"
 is_shielded = contextvars.ContextVar("troupe.is_shielded", default=False)
 # More than any nesting of `finally` needs. A loop around a bare `except` would go on forever.
 _UNWINDS_MAX = 100
 _ROUNDS_MAX = 100_000
+_RELAYS = (LiveStep.within.__code__, Workflow.race.__code__)
 _END_SLEEP: Any = getattr(asyncio.futures, "_set_result_unless_cancelled")
 
 
@@ -29,8 +35,6 @@ class Owner(Protocol):
     def crash(self, error: BaseException) -> None: ...
     def note_task(self, work: Any) -> None: ...
     def give_up(self, awaited: object) -> None: ...
-    def note_awaited(self, awaited: object) -> None: ...
-    def note_received(self, awaited: object) -> None: ...
 
     def start_timer(self, delay_ms: int, ring: Callable[[], None],
                     sleeper: "asyncio.Future[Any] | None") -> Callable[[], None]:
@@ -48,15 +52,16 @@ class Future(asyncio.Future[Any]):
         return self._number
 
 
-class Task(asyncio.Task[Any]):
+class _ObservedFuture(Observed, Future):
+    pass
+
+
+class Task(Observed, asyncio.Task[Any]):
     def __init__(self, loop: "RunLoop", work: Coroutine[Any, Any, Any], **options: Any) -> None:
         number = loop.next_number()
         self.shields = 0
         self.wrapped: object = None  # What it awaits, if it was not given a coroutine.
         self.is_awaited = False
-        self.waiters: list[Any] = []  # The callbacks of whatever awaits it.
-        self.is_seen = False  # Its outcome has reached other code of the function.
-        self._owner = loop._owner
         self.is_cancel_deferred = False
         # asyncio's weak set of all tasks keeps the hash that it sees now. All runs use the same
         # numbers, which would collide there.
@@ -72,33 +77,9 @@ class Task(asyncio.Task[Any]):
     def __hash__(self) -> int:
         return self._number
 
-    def add_done_callback(self, callback: Any, /, **options: Any) -> None:
-        self._note_awaited()
-        self.waiters.append(callback)
-        super().add_done_callback(callback, **options)
-
-    def remove_done_callback(self, callback: Any, /) -> int:
-        if not self.done():  # Otherwise it has been called, or is about to be.
-            self.waiters = [each for each in self.waiters if each != callback]
-        return super().remove_done_callback(callback)
-
-    def _note_awaited(self) -> None:
+    def _note_callback_of(self, caller: FrameType) -> None:
         self.is_awaited = True
-        self._owner.note_awaited(self.wrapped)
-        self.note_seen()
-
-    def note_seen(self) -> None:
-        if self.done() and not self.cancelled():
-            self.is_seen = True
-            self._owner.note_received(self.wrapped)
-
-    def __await__(self) -> Generator[Any, None, Any]:
-        self.note_seen()
-        return super().__await__()
-
-    def result(self) -> Any:
-        self.note_seen()
-        return super().result()
+        super()._note_callback_of(caller)
 
     def cancel(self, msg: Any = None) -> bool:
         """A task group or timeout around a shielded scope waits for that scope's end."""
@@ -134,13 +115,15 @@ def _wrapped_by(work: Any) -> object:
     return frame.f_locals.get("awaitable") if frame.f_globals is vars(asyncio.tasks) else None
 
 
-def _passes_on(callback: Any, task: Task) -> bool:
-    """Whether a waiter gets the outcome at once. `gather` passes on only its first exception, and
-    calls `result` if it succeeds."""
-    if getattr(callback, "__globals__", None) is not vars(asyncio.tasks):
-        return True
-    cell = dict(zip(callback.__code__.co_freevars, callback.__closure__ or ())).get("outer")
-    return cell is None or task._exception is not None and not cell.cell_contents.done()
+def _is_relay(work: Any) -> bool:
+    """Whether a task would only wait for steps or futures, and run none of the user's code."""
+    frame = getattr(work, "cr_frame", None) or getattr(work, "gi_frame", None)
+    if frame is None:
+        return isinstance(work, (LiveStep, asyncio.Future))
+    if frame.f_globals is not vars(asyncio.tasks):
+        return frame.f_code in _RELAYS
+    return all(_is_relay(frame.f_locals[name]) for name in ("awaitable", "fut")
+               if name in frame.f_locals)
 
 
 if TYPE_CHECKING:
@@ -150,8 +133,9 @@ else:
 
 
 class RunLoop(_EventLoop):  # type: ignore[misc]
-    def __init__(self, owner: Owner) -> None:
+    def __init__(self, owner: Owner, receipts: Receipts) -> None:
         self.is_open = True
+        self.receipts = receipts
         self.tasks: dict[Task, None] = {}  # The unfinished ones, in order.
         self.most_tasks = 0  # That were unfinished at once.
         self.hides_tasks = False  # From `asyncio.all_tasks`.
@@ -228,12 +212,12 @@ class RunLoop(_EventLoop):  # type: ignore[misc]
             raise asyncio.CancelledError
 
     def create_future(self) -> Future:
-        return Future(self)
+        return _ObservedFuture(self)
 
     def create_task(self, coro: Any, **options: Any) -> Task:
         if self.tasks:
             self._owner.note_task(coro)
-        wrapped = _wrapped_by(coro)
+        wrapped, is_relay = _wrapped_by(coro), _is_relay(coro)
         if not inspect.iscoroutine(coro):  # Such as a step.
             coro = _result_of(coro)
         # Each version of Python has other options, and an eager start would only change the order.
@@ -242,14 +226,13 @@ class RunLoop(_EventLoop):  # type: ignore[misc]
         self.tasks[task] = None
         self.most_tasks = max(self.most_tasks, len(self.tasks))
         task.wrapped = wrapped
+        if is_relay:
+            task.become_relay([] if wrapped is None else [wrapped])
         asyncio.Task.add_done_callback(task, self._forget)
         return task
 
     def _forget(self, task: Any) -> None:
         self.tasks.pop(task, None)
-        if any(_passes_on(each, task) for each in task.waiters):
-            task.note_seen()
-            task.waiters.clear()
         if task._exception is not None:
             self.failed.append(task)
         elif task.cancelled():
@@ -292,6 +275,7 @@ class RunLoop(_EventLoop):  # type: ignore[misc]
             self._owner.crash(context["exception"])
 
     def get_debug(self) -> bool:
+        observe_gathering(sys._getframe(1))
         return False
 
     def is_running(self) -> bool:

@@ -14,6 +14,7 @@ from .. import rejects
 from ..steps import FunctionStep, UndoRequest
 from . import reject_classes
 from .journal import Entry, only_waits
+from .receipts import Receipts, is_returned_by_wait
 from .records import is_positional
 
 T = TypeVar("T", covariant=True)
@@ -24,13 +25,12 @@ Watcher = Callable[[Any], object]
 class Owner(Protocol):
     """What a step needs from the function that has started it."""
 
+    receipts: Receipts
+
     @property
     def has_rules_8(self) -> bool: ...
     @property
     def is_cancelled(self) -> bool: ...
-    def note_awaited(self, awaited: object) -> None: ...
-    def note_received(self, awaited: object) -> None: ...
-    def new_cancellation(self) -> RunCancelled: ...
     def wait(self, steps: "Sequence[LiveStep[Any]]", is_race: bool = False) -> Any: ...
     def watch(self, step: "LiveStep[Any]", watcher: Watcher) -> None: ...
     def unwatch(self, step: "LiveStep[Any]", watcher: Watcher) -> None: ...
@@ -64,9 +64,8 @@ class LiveStep(FunctionStep[T]):
         self._undos = 0  # Its undo and cleanup steps.
         self._is_given_up = False  # The function has cancelled it, or has ended without it.
         self._was_read = False  # A wait has returned its value.
-        self._is_awaited = False  # This and the next are set only under rules 8.
-        self._is_received = False  # The function has learnt for certain whether it took effect.
-        self._callbacks = 0  # Of `asyncio.wait`.
+        self._is_awaited = False  # This and the next count only under rules 8.
+        self._is_received = False  # The function has got its outcome, and may rely on it.
         self._leaves_rejection_unread = False  # A race reads only its other outcomes.
         self._watchers: list[Watcher] = []
 
@@ -77,7 +76,7 @@ class LiveStep(FunctionStep[T]):
         return self._entry.number
 
     def __await__(self) -> Generator[Any, None, T]:
-        self._function.note_awaited(self)
+        self._function.receipts.note_wait(self)
         try:
             yield from self._function.wait([self])
         except asyncio.CancelledError:
@@ -88,7 +87,7 @@ class LiveStep(FunctionStep[T]):
         return self.result()
 
     async def within(self, timeout: timedelta) -> T:
-        self._function.note_awaited(self)
+        self._function.receipts.note_wait(self)
         deadline = self._function.sleep("deadline", timeout)
         try:
             if await self._function.wait([self, deadline]) is deadline:
@@ -180,41 +179,36 @@ class LiveStep(FunctionStep[T]):
     # `asyncio.wait` uses these, as it does those of a future.
 
     def done(self) -> bool:
+        if self._is_delivered and is_returned_by_wait():
+            self._function.receipts.note_read(self, self._cancellation())
         return self._is_delivered
 
     def cancelled(self) -> bool:
         return False
 
     def add_done_callback(self, callback: Watcher) -> None:
-        self._function.note_awaited(self)
+        self._function.receipts.note_wait(self)
         if self.done():
-            self._note_waited_for()
             asyncio.get_running_loop().call_soon(callback, self)
         else:
-            self._callbacks += 1
             self._function.watch(self, callback)
 
-    def _note_waited_for(self) -> None:
-        """`asyncio.wait` returns it as done, whether or not the function then reads it."""
-        self._function.note_received(self)
-        if self._ends_with_cancellation():
-            self._function.new_cancellation()
-
     def remove_done_callback(self, callback: Watcher) -> None:
-        self._callbacks -= callback in self._watchers
         self._function.unwatch(self, callback)
 
     def exception(self) -> Exception | None:
         if not self.done():
             raise asyncio.InvalidStateError(f"{self} has no result yet; await it")
-        if self._ends_with_cancellation():
-            return self._function.new_cancellation()
-        self._function.note_received(self)
-        if self._is_cancelled and self._entry.record["do"] == "child":
-            self._function.note_cancelled_child(self._entry)
-        if (error := self._error()) is not None:
-            self._function.note_error(error, self)
+        if (error := self._cancellation()) is None:
+            if self._is_cancelled and self._entry.record["do"] == "child":
+                self._function.note_cancelled_child(self._entry)
+            if (error := self._error()) is not None:
+                self._function.note_error(error, self)
+        self._function.receipts.note_read(self, error)
         return error
+
+    def _cancellation(self) -> Exception | None:
+        return RunCancelled(CANCELLED) if self._ends_with_cancellation() else None
 
     def _error(self) -> Exception | None:
         result = self._entry.result or {}
