@@ -19,8 +19,8 @@ import conformance_app
 import troupe
 from conformance_app import Color, Counter, Store
 from in_memory import run_turn
-from troupe._values.codecs import codec_of
-from troupe._values.codecs import Types
+from troupe._values.codecs import Types, codec_of
+from troupe._workflow.results import codec_for
 
 EMPTY = {"answer": "", "count": 0, "label": ""}
 DAY = datetime(1970, 1, 2, tzinfo=timezone.utc)
@@ -360,6 +360,55 @@ def test_a_validator_still_rejects_a_message_and_that_of_a_parameter_runs_once()
     assert (valid, invalid["code"]) == ({"value": "a 2"}, "invalid_argument")
 
 
+Taxed = Annotated[int, pydantic.AfterValidator(lambda cents: cents * 12 // 10)]
+
+
+@dataclasses.dataclass
+class Line:
+    item: str
+    cents: Taxed  # Only Troupe runs this validator.
+
+    def __post_init__(self):
+        self.item = self.item.strip()
+
+
+class Basket(pydantic.BaseModel):
+    lines: list[Line]
+    fees: list[Taxed]
+
+    @pydantic.model_validator(mode="after")
+    def with_tip(self):
+        self.lines[0].cents += 1
+        return self
+
+
+class Member(pydantic.BaseModel):
+    email: Annotated[str, pydantic.AfterValidator(str.lower)]
+    points: Annotated[int, pydantic.AfterValidator(lambda points: min(2 * points, 100))] = 0
+
+
+@pytest.mark.parametrize("hint, is_from_client, sent, received", [
+    (Member, True, {"email": "Ann@X"}, "email='ann@x' points=0"),
+    (Member, False, {"email": "a", "points": 60}, "email='a' points=60"),
+    (list[Line], True, [{"item": " tea", "cents": 100}], "[Line(item='tea', cents=120)]"),
+    (Annotated[list[Price], pydantic.AfterValidator(lambda prices: prices * 2)], True,
+     [{"cents": 210}], "[Price(cents=210, notes=[]), Price(cents=210, notes=[])]"),
+    (Basket, True, {"lines": [{"item": "tea ", "cents": 0}], "fees": [120]},
+     "lines=[Line(item='tea', cents=0)] fees=[120]")])
+def test_validators_normalise_json_but_never_add_to_what_a_sender_has_made(
+        hint, is_from_client, sent, received):
+    app = troupe.App("a")
+
+    @app.actor
+    class Till:
+        @troupe.api
+        def add(self, c: troupe.Context, value: hint) -> str:
+            return str(value)
+
+    item = {"kind": "call" if is_from_client else "message", "name": "add"}
+    assert run_turn(app, "Till", {}, [item | {"params": {"value": sent}}]) == [{"value": received}]
+
+
 @dataclasses.dataclass
 class Cart:
     total: int = dataclasses.field(init=False, default=0)
@@ -392,6 +441,37 @@ def test_an_attribute_that_comes_back_or_is_declared_a_cache_is_accepted():
     cart.cache = 1
     assert codec_of(Cart).encode(cart) == {}
     assert codec_of(Session).encode(Session(name="ann")) == {"name": "ann"}
+
+
+class Reply(pydantic.BaseModel):
+    """As those of an API's client."""
+
+    text: str = ""
+    _headers: dict = {}
+
+
+@pytest.mark.parametrize("hint", [list[Reply], list[Annotated[Reply, troupe.Exact]]])
+def test_a_step_s_result_may_lose_a_private_attribute_which_then_cannot_be_read(hint):
+    codec, reply = codec_for(hint, True), Reply(text="hi")
+    assert codec.decode(codec.encode([reply]))[0]._headers == {}
+    reply._headers["cost"], reply._request_id = 3, "r-1"
+    loaded, = codec.decode(codec.encode([reply]))
+    assert (loaded.text, hasattr(loaded, "_headers"), hasattr(loaded, "_request_id")) == (
+        "hi", False, False)
+    assert Types().codec(Reply).encode(loaded) == {"text": "hi"}
+
+
+def test_a_step_s_result_may_lose_no_attribute_that_would_come_back_as_its_default():
+    @dataclasses.dataclass
+    class Receipt:
+        _token: str = dataclasses.field(init=False, default="")
+
+    for value, name in (Receipt(), "_token"), (Cart(), "notes"):
+        setattr(value, name, ["t"])
+        with pytest.raises(ValueError, match=f"{name}: would be lost"):
+            codec_for(type(value), True).encode(value)
+    with pytest.raises(ValueError, match="reserved"):
+        codec_for(Any, True).encode({"$troupe.dropped": [], "value": 1})
 
 
 SHARED = []

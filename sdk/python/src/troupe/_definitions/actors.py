@@ -14,8 +14,7 @@ import pydantic
 from .._errors import DefinitionError, misdeclared
 from .._lazy import lazy
 from .._values.codecs import (REQUIRED, VOID, ZERO, Codec, Field, Mismatch, Record, Types,
-                              check_name, constructor_of, fields_of, has_struct, hints_of,
-                              milliseconds)
+                              check_name, constructor_of, fields_of, hints_of, milliseconds)
 from .._values.unstored import Unstored
 from .rows import Rows
 from .tables import Table, TableType, is_table
@@ -62,23 +61,20 @@ class Handler:
         self.is_async = inspect.iscoroutinefunction(function)
         self.params = Record().define(known, params)
         self._validating = Record().define(known.receiving, params)
-        self._objects = [name for name, each in self.params.schema.items()
-                         if has_struct(each["type"])]
         self._known, self._fields = known, params
         self.result = result
         self._order = [each.name for each in params]
         self._required = {each.name for each in params if each.default is REQUIRED
                           and not each.factory}
 
-    def validate(self, encoded: dict[str, Any]) -> dict[str, Any]:
-        """The arguments for the function. Each call gets its own copy of a default. A class's
-        validators have run in the sender, so here they only check a copy of the object."""
-        whole = self.params.with_defaults(encoded)
-        values = self._validating.decode(whole)
-        if self._objects:
-            sent = self.params.decode({name: whole[name] for name in whole.keys() & self._objects})
-            values |= {name: sent[name] for name in sent.keys() & self._objects}
-        return values
+    def validate(self, encoded: dict[str, Any], is_from_app: bool = False) -> dict[str, Any]:
+        """The arguments for the function. Each call gets its own copy of a default."""
+        record = self._validating_from_app if is_from_app else self._validating
+        return record.decode(self.params.with_defaults(encoded))
+
+    @lazy
+    def _validating_from_app(self) -> Record:
+        return Record().define(self._known.receiving_from_app, self._fields)
 
     @lazy
     def upgrade(self) -> Callable[[dict[str, Any]], dict[str, Any]]:

@@ -33,9 +33,10 @@ from .._errors import DefinitionError, log, misdeclared
 from .._errors import Mismatch as Mismatch
 from .._lazy import lazy
 from . import unset as _unset
-from . import unstored as _unstored
+from . import validators
 from .defaults import reads_changing_source, repeats_its_value
 from .exact import ExactForm, SortedFrozenSet, SortedSet, mismatch_of
+from .unstored import Unstored, names_of_fields
 
 REQUIRED: Any = inspect.Parameter.empty
 ZERO: Any = object()  # As a default: the type's zero, which the server supplies.
@@ -389,12 +390,6 @@ def is_struct(hint: Any) -> bool:
         dataclasses.is_dataclass(hint) or issubclass(hint, pydantic.BaseModel))
 
 
-def has_struct(described: Any) -> bool:
-    """For a type as in a registration."""
-    return isinstance(described, dict) and (
-        "struct" in described or any(map(has_struct, described.values())))
-
-
 def struct_name(cls: type) -> str:
     """A generic model has a name such as "Page[int]"."""
     return re.sub(r"\W+", "_", cls.__name__.rstrip("]"))
@@ -409,18 +404,12 @@ def _marked(hint: Any, metadata: list[Any]) -> Any:
 
 def _check_nothing_is_lost(cls: type, value: Any) -> None:
     if type(value) is not cls and is_struct(type(value)):
-        if lost := _names_of_fields(type(value)) - _names_of_fields(cls):
+        if lost := names_of_fields(type(value)) - names_of_fields(cls):
             raise Mismatch(f"{LOST}, because a {cls.__name__} has no such field; use the "
                            f"type hint {type(value).__name__} | {cls.__name__}", min(lost))
     if extra := getattr(value, "__pydantic_extra__", None):
         raise Mismatch(f"{LOST}, because it is an extra field; use the type hint "
                        f"Annotated[{cls.__name__}, troupe.Exact]", min(extra))
-
-
-def _names_of_fields(cls: Any) -> set[str]:
-    if issubclass(cls, pydantic.BaseModel):
-        return set(cls.model_fields)
-    return {each.name for each in dataclasses.fields(cls) if each.init}
 
 
 # Older versions of Pydantic delete a model's validator while they rebuild it, even if another
@@ -611,18 +600,21 @@ class Types:
                  is_registered: bool = True, has_exact_forms: bool = True,
                  mark_unset: _unset.Marker = _unset.omit_defaults,
                  is_message: bool = False, is_strict: bool = False, narrows: bool = False,
-                 reads_retired: bool = False) -> None:
+                 reads_retired: bool = False,
+                 sender: Literal["python", "any"] | None = None) -> None:
         """`is_one_way`: the encoded values need not come back equal, and have all their fields.
         `is_registered`: the types are part of an app's schema, with their constant defaults.
         `is_strict`: decoding fails where it would drop a field or change a value.
         `narrows`: encoding keeps only what the hint's usual form holds, such as a base's fields.
-        `reads_retired`: decoding keeps retired fields."""
+        `reads_retired`: decoding keeps retired fields.
+        `sender`: the validators of a class may have run there already."""
         self.is_registered = is_registered
         self.reads_retired = reads_retired
         self.has_retired = False
         self._structs: dict[type, Record] = {}
         self._codecs: dict[type, Codec] = {}
-        self._validates = validates
+        self._validates = self._checks_marks = validates
+        self._sender = sender
         self._is_one_way = is_one_way
         self._has_exact_forms = has_exact_forms
         self._mark_unset = mark_unset
@@ -640,8 +632,19 @@ class Types:
 
     @lazy
     def receiving(self) -> "Types":
-        """Like `validating`, and an exact form rejects the fields that it would ignore."""
-        return Types(validates=True, is_message=True)
+        """Like `validating`, but a class's validators take effect once, and an exact form rejects
+        the fields that it would ignore."""
+        return Types(validates=True, is_message=True, sender="any")
+
+    @lazy
+    def receiving_from_app(self) -> "Types":
+        """The same for a message that an actor or run has sent."""
+        return Types(validates=True, is_message=True, sender="python")
+
+    @lazy
+    def receiving_signals(self) -> "Types":
+        """A signal's exact form may have the fields of a later version."""
+        return Types(validates=True, sender="any")
 
     @lazy
     def signals(self) -> "Types":
@@ -781,7 +784,7 @@ class Types:
                 return mark
         plain = self._exact(hint) if Exact in marks else self.codec(hint, place)
         constraints = [mark for mark in marks if mark not in (Retired, Exact)]
-        if not (constraints and self._validates):
+        if not (constraints and self._checks_marks):
             return plain
         parts = (hint, *constraints)
         constrained: Any = Annotated[parts]
@@ -792,10 +795,13 @@ class Types:
         if cls in self._codecs:
             return self._codecs[cls]
         record, construct = Record(), constructor_of(cls, self._validates)
+        if self._sender:
+            construct = validators.once(construct, constructor_of(cls, False),
+                                        self._sender == "python")
         check = _instance(cls, f"a {cls.__name__}")
         is_open = getattr(cls, "model_config", {}).get("extra") == "allow"
         is_model = issubclass(cls, pydantic.BaseModel)
-        unstored = _unstored.Unstored(cls, _names_of_fields(cls))
+        unstored = Unstored(cls, names_of_fields(cls))
 
         def encode(value: Any) -> dict[str, Any]:
             if (is_open if type(value) is cls else not self._narrows) and not self._is_one_way:
@@ -824,6 +830,8 @@ class Types:
         codec = Codec({"struct": struct_name(cls)}, encode, decode)
         draft = copy.copy(self)
         draft._codecs, draft._structs = self._codecs | {cls: codec}, self.structs
+        if self._sender:  # Pydantic runs the validators in the hints of its own classes.
+            draft._checks_marks = not hasattr(cls, "__pydantic_validator__")
         try:
             draft._structs[cls] = record.define(draft, fields_of(cls))
         except DefinitionError as error:

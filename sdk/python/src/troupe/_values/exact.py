@@ -109,9 +109,8 @@ def _check_nothing_is_ignored(given: Any, kept: Any) -> None:
 
 
 def _has_same_private_attributes(one: pydantic.BaseModel, other: pydantic.BaseModel) -> bool:
-    return not unstored.is_checked.get() or all(
-        unstored.is_equivalent(getattr(one, name, None), getattr(other, name, None))
-        for name in one.__private_attributes__)
+    return not unstored.is_checked.get() or not any(
+        unstored.is_lost(one, other, name) for name in one.__private_attributes__)
 
 
 def is_same(one: Any, other: Any) -> bool:

@@ -2,6 +2,9 @@
 
 Storing such an attribute would change the schema of a released app. A `cached_property` and a field
 with `compare=False` declare that they are no part of the value.
+
+A step's result often has a library's class, whose private attributes the user cannot change. It may
+lose those, if reading them afterwards raises an error instead of giving a default.
 """
 
 import contextlib
@@ -19,6 +22,7 @@ from .._errors import Mismatch
 
 # False in a run of an earlier rule, which may have recorded such values without the attribute.
 is_checked = ContextVar("troupe.is_checked", default=True)
+_dropped: ContextVar[set[str] | None] = ContextVar("troupe.dropped", default=None)
 _MISSING = object()
 _LEVELS_MAX = 16
 
@@ -30,6 +34,49 @@ def unchecked() -> Iterator[None]:
         yield
     finally:
         is_checked.reset(token)
+
+
+@contextlib.contextmanager
+def dropping() -> Iterator[set[str]]:
+    """Accepts the loss of private attributes, and gives the names that `remove` then needs."""
+    token = _dropped.set(names := set[str]())
+    try:
+        yield names
+    finally:
+        _dropped.reset(token)
+
+
+def names_of_fields(cls: Any) -> set[str]:
+    """The stored ones, of a model or dataclass."""
+    if issubclass(cls, pydantic.BaseModel):
+        return set(cls.model_fields)
+    return {each.name for each in dataclasses.fields(cls) if each.init}
+
+
+def remove(value: Any, names: list[str]) -> None:
+    """From all objects in a value that was just loaded."""
+    if isinstance(value, pydantic.BaseModel) or dataclasses.is_dataclass(type(value)):
+        fields = names_of_fields(type(value))
+        for holder in "__dict__", "__pydantic_private__":
+            for name in set(names) - fields:
+                (getattr(value, holder, None) or {}).pop(name, None)
+        remove([getattr(value, name, None) for name in (*fields, "__pydantic_extra__")], names)
+    elif isinstance(value, (dict, list, tuple, deque, set, frozenset)):
+        for each in value.values() if isinstance(value, dict) else value:
+            remove(each, names)
+
+
+def is_lost(value: Any, loaded: Any, name: str) -> bool:
+    """Whether the attribute would silently differ after a load."""
+    found, cls = getattr(value, name, _MISSING), type(loaded)
+    if found is _MISSING or _is_equivalent(found, getattr(loaded, name, _MISSING)):
+        return False
+    has_fallback = hasattr(cls, name) and name not in getattr(cls, "__private_attributes__", ())
+    if (dropped := _dropped.get()) is None or has_fallback or not name.startswith("_"):
+        return True
+    if hasattr(loaded, name):
+        dropped.add(name)
+    return False
 
 
 class Unstored:
@@ -60,12 +107,12 @@ class Unstored:
         found = self.of(value)
         if before is not None:
             found = {name: each for name, each in found.items() if name not in before
-                     or not is_equivalent(_copied(each, _LEVELS_MAX), before[name])}
+                     or not _is_equivalent(_copied(each, _LEVELS_MAX), before[name])}
         if not found or not is_checked.get():
             return
         loaded = load()
-        for name, each in found.items():
-            if not is_equivalent(each, getattr(loaded, name, _MISSING)):
+        for name in found:
+            if is_lost(value, loaded, name):
                 raise Mismatch(f"would be lost, because it is not a stored field of "
                                f"{self._cls.__name__}; make it a field with a type hint, without a "
                                "leading _ or init=False, or else a property", name)
@@ -84,7 +131,7 @@ def _copied(value: Any, levels: int) -> Any:
     return value.copy() if isinstance(value, (set, bytearray)) else value
 
 
-def is_equivalent(found: Any, loaded: Any) -> bool:
+def _is_equivalent(found: Any, loaded: Any) -> bool:
     """An object without a value of its own, such as a lock, stands for any other of its class."""
     has_value = (getattr(type(found), "__eq__") is not object.__eq__
                  or isinstance(found, enum.Enum) or callable(found))

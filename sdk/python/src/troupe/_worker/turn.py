@@ -156,7 +156,7 @@ class Turn:
                 if rows:
                     rows.may_write = context._is_open
                 try:
-                    params = handler.validate(item["params"])
+                    params = handler.validate(item["params"], item["kind"] not in ("call", "query"))
                 except (ValueError, OverflowError) as error:
                     raise CodedReject("invalid_argument", str(error)) from None
                 self._may_retry = retries

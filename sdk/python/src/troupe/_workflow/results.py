@@ -11,12 +11,15 @@ from weakref import WeakKeyDictionary
 from pydantic_core import from_json, to_json
 
 from .._errors import Mismatch
+from .._values import unstored
 from .._values.codecs import (Codec, Exact, codec_of, each_element, each_member, is_struct,
                               return_hint)
 from .._values.exact import is_same
 
 # SDKs up to 0.6.0 could record a result without a hint as {_CLASS_TAG: "module:name", "value": …}.
 _CLASS_TAG = "$troupe.class"
+# A result that has lost private attributes is {_DROPPED_TAG: [their names], "value": …}.
+_DROPPED_TAG = "$troupe.dropped"
 IGNORED = Codec("json", lambda _: None, lambda _: None)
 _hints: WeakKeyDictionary[FunctionType, Any] = WeakKeyDictionary()
 
@@ -30,6 +33,10 @@ def _without_reserved_key(encoded: Any) -> Any:
     if _has_tag(encoded):
         raise Mismatch("is a reserved key", _CLASS_TAG)
     return encoded
+
+
+def _is_wrapped(encoded: Any) -> bool:
+    return isinstance(encoded, dict) and _DROPPED_TAG in encoded
 
 
 def _untagged(encoded: Any) -> Any:
@@ -80,15 +87,24 @@ def codec_for(hint: Any, is_strict: bool) -> Codec:
     def encode(value: Any) -> Any:
         if type(value) is hint and hint in (str, int, bool):  # It is its own JSON.
             return usual.encode(value)
-        encoded = _without_reserved_key(usual.encode(value))
-        if hint is Any:  # A member of an enum would pass for its value.
-            encoded = from_json(to_json(encoded))
-        if not is_same(value, usual.decode(encoded)):
-            raise Mismatch(f"this {type(value).__name__} would not come back equal; give the "
-                           "function a return hint that describes all of it")
-        return encoded
+        with unstored.dropping() as dropped:
+            encoded = _without_reserved_key(usual.encode(value))
+            if hint is Any:  # A member of an enum would pass for its value.
+                encoded = from_json(to_json(encoded))
+            if not is_same(value, usual.decode(encoded)):
+                raise Mismatch(f"this {type(value).__name__} would not come back equal; give the "
+                               "function a return hint that describes all of it")
+        if _is_wrapped(encoded):
+            raise Mismatch("is a reserved key", _DROPPED_TAG)
+        return {_DROPPED_TAG: sorted(dropped), "value": encoded} if dropped else encoded
 
     def decode(encoded: Any) -> Any:
+        if not _is_wrapped(encoded):
+            return load(encoded)
+        unstored.remove(value := load(encoded["value"]), encoded[_DROPPED_TAG])
+        return value
+
+    def load(encoded: Any) -> Any:
         if hint is Any and _has_tag(encoded):
             return _by_tags(encoded, is_strict)
         try:

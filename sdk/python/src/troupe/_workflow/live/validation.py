@@ -37,7 +37,7 @@ def _differs(journal: Journal, valid: Any, given: Any, reread: Callable[[Any], A
 
 def validate_input(workflow: WorkflowType[..., Any], journal: Journal) -> None:
     handler, given = workflow._start, journal.start["input"]
-    valid = handler.params.encode(handler.validate(given))
+    valid = replaying(journal).run(handler.params.encode, handler.validate(given))
     if _differs(journal, valid, given, handler.params.upgrade):
         journal.set_options(input=valid)
 
@@ -61,8 +61,8 @@ def check_signal(workflow: WorkflowType[..., Any], journal: Journal, signal: Rec
     known = workflow._app._known
     plain = known.signals.struct(kind)
     try:
-        known.validating.struct(kind).decode(signal["value"])
-        valid = plain.encode(plain.decode(signal["value"]))
+        received = known.receiving_signals.struct(kind).decode(signal["value"])
+        valid = replaying(journal).run(plain.encode, received)
     except Exception as error:
         return bounded(f"the signal {signal['name']} is invalid: {error}")
     if _differs(journal, valid, signal["value"], lambda value: plain.encode(plain.decode(value))):

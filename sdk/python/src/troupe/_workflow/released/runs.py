@@ -43,13 +43,12 @@ class RunActor(RunFields):
             raise Reject(f"{self._name(c)} was started with another input; use another key")
 
     def signal(self, c: Context, kind: type, /, **_: Any) -> None:
-        known = self._workflow._app._known
-        codec = known.signals.struct(kind)
+        codec = self._workflow._app._known.receiving_signals.struct(kind)
         try:
-            known.validating.struct(kind).decode(c._item["params"])
+            decoded = codec.decode(c._item["params"])
         except ValueError as error:
             raise CodedReject("invalid_argument", str(error)) from None
-        name, value = self._workflow._signals[kind], codec.encode(codec.decode(c._item["params"]))
+        name, value = self._workflow._signals[kind], codec.encode(decoded)
         journal = self._unfinished(c)
         signals = journal["signals"]
         signals.append({"name": name, "value": value, "arrived": arrive(journal, _now(c))})
