@@ -21,8 +21,10 @@ void report_effects_in_doubt(journal& child, context_backend& backend) {
         step.has_never_run() || step.is_cancelled) {
       continue;
     }
-    backend.add_dead_letter(step.request.name, describe_step(number, step.request) +
-                                                   " may have taken effect, and has no undo step");
+    // The journal does not show whether a cleanup step was for this one.
+    backend.add_dead_letter(step.request.name,
+                            describe_step(number, step.request) +
+                                " may have taken effect; check whether it must be reversed");
   }
 }
 
