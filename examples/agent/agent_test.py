@@ -120,7 +120,8 @@ def try_approvals(t):
 
 
 def test_no_plan_sends_an_email_without_approval():
-    explore("approvals", app, try_approvals, seeds=10)  # Try more.
+    # A step whose retries end may have taken effect, so it is a dead letter.
+    explore("approvals", app, try_approvals, seeds=10, allow_dead_letters=True)  # Try more seeds.
 
 
 def try_stopping(t):
@@ -138,4 +139,4 @@ def try_stopping(t):
 
 
 def test_no_plan_leaves_a_chat_busy():
-    explore("stopping", app, try_stopping, seeds=10)
+    explore("stopping", app, try_stopping, seeds=10, allow_dead_letters=True)
