@@ -397,6 +397,46 @@ def test_a_run_that_is_stuck_in_a_shield_is_not_undone_and_completes_once_it_is_
     assert (shop.end(after=3 * DAY)[0], shop.done) == ("completed", ["charge", "ship"])
 
 
+@pytest.mark.parametrize("retries", [None, 1])
+def test_a_run_that_enters_a_shield_after_it_was_stuck_and_cancelled_is_not_undone(shop, retries):
+    async def order(w):
+        await shop.pay(w)
+        try:
+            await w.signal(Say).within(SECOND)
+        except troupe.StepTimeout:
+            if not is_fixed:
+                raise
+        with w.shielded():
+            await w.options(retries=retries).step("ship", shop.note, "ship")
+
+    is_fixed = False
+    shop.down.add("ship")
+    shop.start(order=order)
+    is_fixed = True
+    shop.run("order").cancel()
+    for _ in range(2):
+        assert (shop.end(after=DAY)[0], shop.done) == ("stuck", ["charge"])
+        shop.run("order").resume()
+    shop.sim.advance(DAY)
+    shop.down.clear()
+    shop.run("order").resume()
+    assert (shop.end()[0], shop.done) == ("completed", ["charge", "ship"])
+
+
+@pytest.mark.parametrize("is_down", [False, True])
+@pytest.mark.parametrize("wait", [lambda step: step.within(2 * MINUTE),
+                                  lambda step: asyncio.wait_for(step, 120)])
+def test_no_deadline_cuts_the_wait_for_a_step_in_flight_after_a_cancellation(shop, wait, is_down):
+    async def order(w):
+        await wait(slowly(shop, w, "charge", 300).undo(shop.note, "refund"))
+
+    shop.down.update(["charge"] * is_down)
+    shop.start(order=order)
+    shop.run("order").cancel()
+    assert (shop.end(after=DAY), shop.done) == (
+        (UNDONE, ["refund"]) if is_down else (("completed", "", False), ["charge"]))
+
+
 @pytest.mark.parametrize("swallow", [
     lambda step: asyncio.gather(step, return_exceptions=True), lambda step: asyncio.wait([step]),
     lambda step: asyncio.wait([asyncio.ensure_future(step)])])

@@ -99,9 +99,10 @@ class Function:
         self._unread: list[Task] = []
         self._interruptible: dict[asyncio.Future[Any], None] = {}
         self._stops = False  # Its rule for cancellation is "stop" or "strict".
-        self._is_cancelled = False  # This and the next four are used only if `_stops`.
+        self._is_cancelled = False  # This and the next five are used only if `_stops`.
         self._in_flight: set[LiveStep[Any]] = set()
         self._held: list[Callable[[], object]] = []  # Until no step is in flight.
+        self._overdue: list[Callable[[], object]] = []  # Deadlines, which must come after those.
         self._has_raised_cancelled = False
         self._cancelled_errors = 0
         self._has_refused = False  # The cancellation has kept a step from starting.
@@ -258,8 +259,9 @@ class Function:
         """Until all branches wait."""
         loop = self._loop
         loop.run_until_idle()
-        while self._held and not self._in_flight:
-            held, self._held = self._held, []
+        while (queue := self._held or self._overdue) and not self._in_flight:
+            held = queue.copy()
+            queue.clear()
             for release in held:
                 release()
             loop.run_until_idle()
@@ -280,6 +282,7 @@ class Function:
             if not self.end:  # It restarts, or has not obeyed the cancellation.
                 self._loop = RunLoop(self, self.receipts)
                 self._held.clear()
+                self._overdue.clear()
                 self._spawn(self._conclude(self._restart or records.failure(CANCELLED)))
 
     def _check_branch(self, task: Task) -> None:
@@ -561,7 +564,7 @@ class Function:
     def _stick_at_faulty_step(self) -> bool:
         """A step that the function no longer needs is merely uncertain."""
         journal = self._journal
-        if self._is_ending or journal.is_undo_requested:
+        if self._is_ending or journal.is_undo_requested and not self._has_moved_on():
             return False
         is_stopping = self._stops and journal.is_cancel_requested
         faulty = [entry for entry in journal.faulty.values()
@@ -641,7 +644,12 @@ class Function:
         if self.has_diverged or self._is_undoing:
             return False
         self._pass_resume_points()
-        return not self._may_stick
+        return not self._may_stick and not self._has_moved_on()
+
+    def _has_moved_on(self) -> bool:
+        """Since that cancellation. It has then entered a shield, which may have shipped."""
+        return self.has_rules_8 and not any(point.undoes and point.steps == self._steps
+                                            for point in self._journal.resume_points)
 
     # Cancellation.
 
@@ -820,6 +828,8 @@ class Function:
         def wake(_: object) -> None:
             if sleeper is not None and (step._is_cancelled or step._is_troubled):
                 self._cancel_later(step, sleeper)
+            elif self.has_rules_8 and self._in_flight and not step._is_shielded:
+                self._overdue.append(ring)  # A cancelled run's waits get their real outcomes.
             else:
                 ring()
 

@@ -168,6 +168,8 @@ class Journal:
                 self.is_undo_demanded |= bool(
                     record.get("demanded" if self.has_rules_8 else "undoes"))
                 if record["kind"] == "resume":
+                    if (self.last_resume or {}).get("undoes"):  # No function has seen that one.
+                        record = {**record, "undoes": True}
                     self.last_resume = record
             case "options":
                 self.is_new = False
@@ -254,9 +256,10 @@ class Journal:
     def record_resume(self, has_stop_rule: bool) -> None:
         """Before a replay. A journal that went on without this record replays as it always has."""
         if resume := self.last_resume:
+            undoes = bool(resume.get("undoes")) if self.has_rules_8 else self.is_undo_requested
             self.set_options(resumed=list(ResumePoint(
                 len(self.deliveries), self.recorded_steps, self.time_reads, resume["time_ms"],
-                has_stop_rule and self.is_cancel_requested, self.is_undo_requested)))
+                has_stop_rule and self.is_cancel_requested, undoes)))
 
     def take(self, number: int) -> Record | None:
         """Removes a signal or notice from those that await delivery."""

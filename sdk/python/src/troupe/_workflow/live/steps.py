@@ -90,7 +90,10 @@ class LiveStep(FunctionStep[T]):
         self._function.receipts.note_wait(self)
         deadline = self._function.sleep("deadline", timeout)
         try:
-            if await self._function.wait([self, deadline]) is deadline:
+            has_passed = await self._function.wait([self, deadline]) is deadline
+            # A step that the cancellation has stopped is about to give its real outcome.
+            if has_passed and not (self._function.has_rules_8 and self._is_cancelled
+                                   and not deadline._is_shielded):
                 if deadline._entry.is_troubled:  # It has not passed, and the run is cancelled.
                     await deadline
                 kind = StepTimeout if self._function.has_rules_8 else EarlierStepTimeout
