@@ -162,6 +162,29 @@ test("a cancellation does not undo a run that is stuck in a shield", async (t) =
   assert.deepEqual([await after(), done], ["completed", ["charge", "ship"]]);
 });
 
+const SHIELDED_TROUBLES: Record<string, Body> = {
+  "a lost response": (w) => plain(w, "ship"),
+  "its own retry limit": (w) => w.options({ retries: 1 }).step("ship", act, "ship"),
+};
+for (const [name, ship] of Object.entries(SHIELDED_TROUBLES)) {
+  test(`a cancelled stuck run that enters a shield is stuck there after ${name}`, async (t) => {
+    const { run, after } = await start(t, async (w) => {
+      await charge(w);
+      if (faults.has("code")) throw new TypeError("bug");
+      await w.shielded(() => ship(w));
+    }, { code: "down", ship: "lost" });
+    assert.match(await after(), /^stuck: .*bug/);
+    faults.delete("code");
+    for (const remedy of ["cancel", "resume"] as const) {
+      await run[remedy]();
+      assert.match(await after(DAY_MS), /^stuck: .*effect ship/);
+    }
+    faults.clear();
+    await run.resume();
+    assert.deepEqual([await after(), done], ["completed", ["charge", "ship"]]);
+  });
+}
+
 test("a rejected undo step stops the undoing until it succeeds", async (t) => {
   const { run, after } = await start(t, async (w) => {
     await charge(w);
@@ -341,6 +364,13 @@ const REPORTED: Record<string, [(w: Context, wait: () => unknown) => unknown, Re
     await wait();
     if (isPaid) await plain(w, "ship");
   }, /had lost its race/, ["charge", "ship"]],
+  "is captured by a later step": [async (w, wait) => {
+    let text = "invoice";
+    await briefly(w, pay(w).then(() => (text = "ship")));
+    await wait();
+    const chosen = text;
+    await w.step("finish", () => act(chosen));
+  }, /had lost its race/, ["charge", "ship"]],
   "changes the result": [async (w, wait) => {
     let isPaid = false;
     await briefly(w, pay(w).then(() => (isPaid = true)));
@@ -356,6 +386,37 @@ for (const [name, [body, reason, expected]] of Object.entries(REPORTED)) {
     assert.deepEqual((await letters()).map((letter) => reason.test(letter)), [true]);
   });
 }
+
+test("a late payment is undone if only earlier steps have captured variables", async (t) => {
+  const { after, letters } = await start(t, async (w) => {
+    await briefly(w, pay(w));
+    await w.step("invoice", () => act("invoice"));
+    await w.sleep(MINUTE_MS);
+  }, { charge: "slow" });
+  assert.deepEqual([await after(), done, await letters()],
+    ["completed", ["invoice", "charge", "refund"], []]);
+});
+
+test("a lost branch that ships after a further wait is reported", async (t) => {
+  const { after, letters } = await start(t, async (w) => {
+    await briefly(w, Promise.all([charge(w), w.sleep(MINUTE_MS)]).then(() => plain(w, "ship")));
+    await w.sleep(HOUR_MS);
+  }, { charge: "slow" });
+  assert.deepEqual([await after(DAY_MS), done], ["completed", ["charge", "ship"]]);
+  assert.match((await letters()).join(), /effect charge\) has ended in a branch that had lost/);
+});
+
+test("a pool of branches keeps those that end between its races", async (t) => {
+  const { after, letters } = await start(t, async (w) => {
+    const pool = new Set<Promise<unknown>>();
+    for (const text of "abcd") {
+      const job: Promise<unknown> = step(w, text, "undo").then(() => pool.delete(job));
+      if (pool.add(job).size === 2) await Promise.race(pool).then(() => w.sleep(MINUTE_MS));
+    }
+    await Promise.all(pool);
+  }, { a: "slow", c: "slow" });
+  assert.deepEqual([await after(), done.join(""), await letters()], ["completed", "badc", []]);
+});
 
 test("a parent does not undo again what its child has given up", async (t) => {
   const { after } = await start(t, async (w) => {
@@ -449,6 +510,29 @@ for (const [name, [begin, outcome]] of Object.entries(BESIDE_A_SHIELD)) {
       [outcome, ["charge", "archive", ...outcome === CANCELLED ? ["refund"] : []]]);
   });
 }
+
+test("an error handler that tells the function of a cancellation undoes the run", async (t) => {
+  const { run, after } = await start(t, async (w) => {
+    let isStopped = false;
+    await charge(w);
+    void w.signal("go").catch(() => (isStopped = true));
+    await w.shielded(() => w.sleep(MINUTE_MS));
+    if (!isStopped) await plain(w, "ship");
+  });
+  await run.cancel();
+  assert.deepEqual([await after(), done], [CANCELLED, ["charge", "refund"]]);
+});
+
+test("a random number in a background error handler does not undo the run", async (t) => {
+  const { run, after } = await start(t, async (w) => {
+    await charge(w);
+    void mail(w).catch(() => w.sleep(w.random() * 1000)).catch(ignore);
+    await w.shielded(() => w.sleep(MINUTE_MS).then(() => plain(w, "ship")));
+    return w.random();
+  }, { mail: "down" });
+  await run.cancel();
+  assert.deepEqual([await after(), done], ["completed", ["charge", "ship"]]);
+});
 
 test("a step that is refused in a run that completes is a dead letter", async (t) => {
   const { run, after, letters } = await start(t, async (w) => {

@@ -465,7 +465,7 @@ test("a rejection whose class has moved or was renamed makes the run stuck", asy
   }
 });
 
-test("a minifier may rename the classes of rejections, but not hide that they moved", async () => {
+test("the short names of a minifier are checked too, because they may hide a move", async () => {
   const body = (...names: string[]): Body => {
     const rejects = names.map((name) => Object.defineProperty(class extends Error {}, "name",
       { value: name }));
@@ -474,9 +474,10 @@ test("a minifier may rename the classes of rejections, but not hide that they mo
   };
   const history = await new Owner(body("t", "r")).toEnd();
   const endWith = async (one: Body) => (await new Owner(one).toEnd(history)).at(-1);
-  assert.equal((await endWith(body("e", "t")))?.value, 0);
-  assert.equal((await endWith(body("Declined", "Fraud")))?.value, 0);
-  assert.equal((await endWith(body("r", "t")))?.phase, "stuck");
+  assert.equal((await endWith(body("t", "e")))?.value, 0);
+  for (const names of [["e", "t"], ["Fraud", "Declined"], ["r", "t"]]) {
+    assert.equal((await endWith(body(...names)))?.phase, "stuck");
+  }
 });
 
 test("a lost attempt counts for the retries of w.step", async () => {

@@ -135,6 +135,8 @@ export class Execution {
   readonly openEffects = new Map<number, Effect>();
   /** The cancellation has kept a step from starting that would have done something. */
   hasRefusedStep = false;
+  /** How many random numbers it had drawn after each delivery that has led to one. */
+  readonly randomsAfter = new Map<number, number>();
   readonly unseen = new Unseen();
   readonly races = new Races(() => this.steps.length, (loser, error) => {
     this.unseen.noteError(error, loser.promise);
@@ -407,6 +409,7 @@ export class Execution {
   }
 
   random(): number {
+    this.randomsAfter.set(this.#position, this.#randoms + 1);
     return randomOf(this.run.seed, this.#randoms++);
   }
 
@@ -692,10 +695,15 @@ export class Execution {
 
   /** For a function that cannot go on. Returns false unless it was cancelled while it was stuck. */
   #undoInstead(): boolean {
-    const undoes = !this.#isOver &&
-      this.run.journal.resumePoints.some((point) => point.undoes && this.#hasReached(point));
+    const undoes = !this.#isOver && this.#isUndoneIfStuck();
     if (undoes) this.#finish(cancelledEnding());
     return undoes;
+  }
+
+  /** Under rules 8, only until a step starts, which is in a shield and may move money. */
+  #isUndoneIfStuck(): boolean {
+    return this.run.journal.resumePoints.some((point) => point.undoes && this.#hasReached(point) &&
+      (!this.hasRules8 || point.steps === this.steps.length));
   }
 
   #stickAtBug(error: unknown, repair: Repair): void {
@@ -852,7 +860,8 @@ export class Execution {
   /** A step that the function no longer needs is merely uncertain. */
   #stickAtFaultyStep(): void {
     const { faulty, isUndoRequested, isCancelRequested, stops } = this.run.journal;
-    if (this.#isOver || this.#finder || isUndoRequested) return;
+    if (this.#isOver || this.#finder) return;
+    if (this.hasRules8 ? this.#isUndoneIfStuck() : isUndoRequested) return;
     const isStopping = isCancelRequested && stops;
     const steps = [...faulty].flatMap(({ number }) => this.steps[number - 1] ?? [])
       .filter(({ isTroubled, deliveredAs, isWithdrawn, isShielded }) =>
@@ -1070,6 +1079,7 @@ export class Execution {
     const { timeMs, step: number, notice, isPeek = false, isVoid } = delivery;
     const step = number === undefined ? undefined : this.steps[number - 1];
     this.#takers.noteDelivery(notice, step);
+    this.#randoms = this.#omission?.randomsAfter.get(this.#position - 1) ?? this.#randoms;
     if (isVoid) return false;
     this.#timeMs = timeMs;
     this.#timeReads = 0;

@@ -251,6 +251,8 @@ export class Journal {
   #arrivals = 0;
   /** Of the last `resume`, until a function has continued after it. */
   #resumedMs: number | undefined;
+  /** A `resume` since the last resume point has `undoes`. */
+  #resumeUndoes = false;
   #timeReads = 0;
 
   get hasUnsent(): boolean {
@@ -282,7 +284,7 @@ export class Journal {
     const { kind, number, time_ms: timeMs } = record;
     if (kind === "step" || kind === "deliver") [this.#resumedMs, this.#timeReads] = [undefined, 0];
     if (kind === "resume") this.#resumedMs = timeMs;
-    if (record.undoes) this.isUndoRequested = true;
+    if (record.undoes) this.isUndoRequested = this.#resumeUndoes = true;
     if (record.demanded) this.isUndoDemanded = true;
     switch (kind) {
       case "start":
@@ -358,7 +360,7 @@ export class Journal {
       timeReads: this.#timeReads,
       timeMs: this.#resumedMs,
       stops: this.isCancelRequested && this.stops,
-      undoes: this.isUndoRequested,
+      undoes: this.hasRules8 ? this.#resumeUndoes : this.isUndoRequested,
     };
     this.fix({ resumed });
   }
@@ -466,6 +468,7 @@ export class Journal {
     if (resumed) {
       this.resumePoints.push(resumed);
       this.#resumedMs = undefined;
+      this.#resumeUndoes = false;
     }
     this.#timeReads = timeReads ?? this.#timeReads;
     this.bug = bug ?? this.bug;

@@ -1,5 +1,5 @@
 // Records the error that has failed a step, and makes it again. Class names are not unique, so
-// the journal has a position in the step's option `rejects`. The names show if that has changed.
+// the journal has a position in the step's option `rejects`. The name shows if that has changed.
 
 import { messageOf, StepFailed } from "../../errors.js";
 import { parseJson } from "../../values/json.js";
@@ -9,15 +9,13 @@ import type { ErrorClass } from "../context.js";
 export interface Rejection {
   /** Absent in what the former `w.run` has recorded for any subclass of Reject. */
   listed?: number;
-  /** The names of all classes in `rejects`. Absent in the journals of 0.6.0 and before. */
-  classes?: string[];
+  /** The name of the listed class. Absent in the journals of 0.6.0 and before. */
+  class?: string;
   /** Each with its value as JSON, or the reason why it has none. */
   fields: { name: string; text?: string; problem?: string }[];
 }
 
 const CHARACTERS_MAX = 64 * 1024;
-/** A minifier's names are no longer, and change with each build. */
-const MINIFIED_LENGTH_MAX = 3;
 
 /** The index of the error's most specific class. */
 export function findListed(
@@ -45,22 +43,18 @@ export function rejectionOf(
       return name === "cause" ? [] : [{ name, problem: messageOf(problem) }];
     }
   });
-  return { listed, classes: rejects.map(({ name }) => name), fields };
+  return { listed, class: rejects[listed]?.name, fields };
 }
 
 /** Why `errorOf` would give another class than the one that the step has thrown. */
 export function mismatchOf(
   rejection: Rejection | undefined, rejects: readonly ErrorClass[] = [],
 ): string | undefined {
-  const { listed = -1, classes = [] } = rejection ?? {};
-  const names = rejects.map(({ name }) => name);
-  const [recorded, name] = [classes[listed], names[listed]];
+  const { listed = -1, class: recorded } = rejection ?? {};
+  const name = rejects[listed]?.name;
   if (recorded === undefined || recorded === name) return undefined;
-  const isMinified = name !== undefined && !classes.every((one) => names.includes(one)) &&
-    Math.min(recorded.length, name.length) <= MINIFIED_LENGTH_MAX;
-  if (isMinified) return undefined;
   return `it was rejected with the class ${recorded}, but rejects[${listed}] is now ` +
-    `${name ?? "missing"}; keep the order and the names of these classes`;
+    `${name ?? "missing"}; keep the order and the names of these classes, also in a bundle`;
 }
 
 /** It calls no constructor, whose parameters are unknown. */

@@ -140,14 +140,11 @@ export class LiveStep extends Contender implements Step<unknown> {
     if (!execution.hasRules8 || !rejected) return execution.resultOf(this).catch(rejected);
     let isAwaited = false;
     let hasValue = false;
-    const caught: Promise<unknown> = execution.observe(this).then((value) => {
+    const caught = execution.observe(this).then((value) => {
       hasValue = true;
       this.isRead ||= isAwaited;
       return value;
-    }, (error: unknown) => {
-      if (!isAwaited) execution.unseen.noteError(error, caught);
-      return rejected(error);
-    });
+    }, rejected);
     watchHandlers(caught, () => {
       isAwaited = this.isAwaited = true;
       this.isRead ||= hasValue;

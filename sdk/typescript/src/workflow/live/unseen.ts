@@ -17,6 +17,8 @@ export interface Omission {
   readonly results: ReadonlySet<number>;
   /** The steps that have started in reaction to any of this. */
   readonly steps: ReadonlyMap<number, Plan>;
+  /** Those of the execution, so that the other branches draw the same numbers. */
+  readonly randomsAfter: Execution["randomsAfter"];
 }
 
 /** The results that a branch has got after it had lost, and the steps that it has then started. */
@@ -24,6 +26,8 @@ interface LateWork {
   readonly steps: LiveStep[];
   /** It has gone on to a step that nothing undoes, such as a shipment after a payment. */
   isFinal: boolean;
+  /** It has gone on after another wait, so a rehearsal stalls even if nothing else needs it. */
+  hasGap: boolean;
 }
 
 /** If the function depends on some of its losers, this many are rehearsed one by one. */
@@ -45,9 +49,23 @@ function* rehearse(execution: Execution, late: readonly LateWork[]): Generator<v
       steps.set(numberOf(step), step.plan);
     }
   }
-  const replica = execution.replicaWithout({ results, steps });
+  const { randomsAfter } = execution;
+  const replica = execution.replicaWithout({ results, steps, randomsAfter });
   while (replica.next()) yield;
   return replica;
+}
+
+/**
+ * Whether a step that has started after a late result has a closure as its action. That may have
+ * captured the result, which no comparison of arguments would show.
+ */
+function mayHaveCaptured(
+  { steps }: Execution, replica: Execution, late: readonly LateWork[],
+): boolean {
+  const first = late.flatMap((work) => work.steps).filter(({ endedAs }) => endedAs > 0)
+    .reduce((least, step) => Math.min(least, step.stepsAtDelivery), Infinity);
+  return steps.some(({ plan }, index) =>
+    index >= first && plan.effect?.action !== replica.steps[index]?.plan.effect?.action);
 }
 
 export class Unseen {
@@ -102,11 +120,13 @@ export class Unseen {
     for (const batch of [all.filter((one) => !one.isFinal), ...singles]) {
       if (!batch.some((one) => open.has(one))) continue;
       const replica = yield* rehearse(execution, [...unused, ...batch]);
-      if (endsAlike(replica) && !batch.some((one) => one.isFinal)) {
+      const isUnused = endsAlike(replica) && !batch.some((one) => one.isFinal) &&
+        !mayHaveCaptured(execution, replica, batch);
+      if (isUnused) {
         unused = [...unused, ...batch];
         // Such as the earlier members of a `Promise.all` that a late result has completed.
         givenUp = replica.steps.filter(isGivenUp).map(numberOf);
-      } else if (batch.length > 1 || !replica.hasStalled) {
+      } else if (batch.length > 1 || batch[0]?.hasGap || !replica.hasStalled) {
         continue; // Otherwise the function has waited for this result by another way.
       }
       for (const one of batch) open.delete(one);
@@ -130,7 +150,9 @@ export class Unseen {
       if (work) {
         work.isFinal ||= isFinal(step);
       } else if (loser && !loser.isSeen) {
-        byLoser.set(loser, (work = byLoser.get(loser) ?? { steps: [], isFinal: false }));
+        work = byLoser.get(loser) ?? { steps: [], isFinal: false, hasGap: false };
+        byLoser.set(loser, work);
+        work.hasGap ||= numberOf(step) > (work.steps[0]?.stepsAtDelivery ?? Infinity);
       }
       work?.steps.push(step);
       if (work) byStep.set(step, work);
