@@ -203,8 +203,21 @@ void cpp_run::prepare_repair(const replay& pass, bool has_diverged) {
         .ms = pass.time_reads()});
 }
 
+/// No pass has seen the trouble that has arrived while the run was stuck.
 std::vector<step_number> cpp_run::steps_to_repair() {
-  return journal_.header().awaited;
+  const auto& named = journal_.header().awaited;
+  const auto last = journal_.totals().steps;
+  if (!has_rules_8() || state_.phase != run_phase::stuck || stops_everything() || last == 0 ||
+      journal_.step(last).has(record_flag::undo_step)) {
+    return named;
+  }
+  step_set all;
+  for (const auto number : named) all.insert(number);
+  for (step_number number = 1; number <= last; ++number) {
+    const auto& step = journal_.step(number);
+    if (is_trouble(step) && !step.is_cancelled && !is_stopped(number)) all.insert(number);
+  }
+  return all.first(SIZE_MAX);
 }
 
 bool cpp_run::can_undo() const {
@@ -247,10 +260,7 @@ void cpp_run::continue_run(bool undoes) {
   }
   // Fixed code may have reached another failure, which the operator has not seen.
   if (stuck) {
-    std::erase_if(steps, [&](auto number) {
-      const bool is_unseen_by_code = has_rules_8() && is_trouble(journal_.step(number));
-      return !is_unseen_by_code && !std::ranges::binary_search(named, number);
-    });
+    std::erase_if(steps, [&](auto number) { return !std::ranges::binary_search(named, number); });
   }
   if (pass->repeat_steps(steps, false)) {
     journal_.header().progress = pass->progress();

@@ -65,6 +65,20 @@ bool is_handling_shortage() {
   }
 }
 
+/// Whether undoing has begun because the run was cancelled while it was stuck. Fixed code may then
+/// get further than the function that has stopped there. Only the record of a demand has no time,
+/// and that follows a function that has returned.
+bool is_undone_since_stuck(const journal& recorded) {
+  const auto& header = recorded.header();
+  if (!header.has(run_mark::rules_8) || !header.has(run_mark::undoing)) return false;
+  const auto has_point = [&](bool is_demand) {
+    return std::ranges::any_of(recorded.totals().resumes, [&](const resume_point& point) {
+      return point.undoes && (point.time_ms == 0) == is_demand;
+    });
+  };
+  return has_point(false) && !has_point(true);
+}
+
 thread_local workflow* workflow_of_thread = nullptr;
 
 struct workflow_scope {
@@ -105,7 +119,7 @@ pass_result replay::run() {
   const bool is_cut = is_refused || (has_thrown_cancelled_ && store_.is_strict());
   if (result.how == end::completed && is_cut) result = cancelled_pass();
   const bool ignores_cancellation =
-      result.how == end::stuck ||
+      result.how == end::stuck || (result.how != end::failed && is_undone_since_stuck(journal_)) ||
       (result.how == end::completed && !has_thrown_cancelled_ && !store_.has_rules_8());
   if (ignores_cancellation && must_undo()) {
     result = cancelled_pass();
@@ -338,6 +352,10 @@ step_number replay::repeat_or_start(const step_request& request, std::int64_t du
   }
   const auto number = static_cast<step_number>(uses_.size() + 1);
   const bool is_shielded = shields_ != 0;
+  if (number > recorded_steps_ && !has_function_ended_ && is_undone_since_stuck(journal_)) {
+    result_ = cancelled_pass();
+    return 0;
+  }
   if (number > recorded_steps_ && is_unwinding()) {
     held_.push_back({keep(request), due_ms, is_shielded});
   } else if (number > recorded_steps_ && store_.has_started_enough()) {
@@ -642,6 +660,7 @@ bool replay::hides_outcome(step_number number) {
   if (step.place.number != step.ended.number) return false;
   if (is_ended_by_cancellation(number)) {
     see_cancellation();
+    uses_[number - 1].is_returned = true;  // so it is no unread failure
     return true;
   }
   // The function has ended these retries itself, and no repair could repeat the step.

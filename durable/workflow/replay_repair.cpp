@@ -175,9 +175,11 @@ bool replay::can_undo_escaped() const {
                              [&](step_number number) { return uses_[number - 1].has_undo; });
 }
 
+/// With rules 8, an operator's cancellation does not reach past a later step, which is shielded.
 bool replay::must_undo() const {
   return std::ranges::any_of(journal_.totals().resumes, [&](const resume_point& point) {
-    return point.undoes && uses_.size() >= point.steps;
+    const bool is_exact = store_.has_rules_8() && point.time_ms != 0;
+    return point.undoes && (is_exact ? uses_.size() == point.steps : uses_.size() >= point.steps);
   });
 }
 

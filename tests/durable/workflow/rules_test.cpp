@@ -113,6 +113,30 @@ TEST_CASE("a cancellation does not undo a run that is stuck in a shield") {
   CHECK(c.total() == (is_call_shielded ? 13 : 0));
 }
 
+TEST_CASE("a run that was cancelled while stuck is not undone by later trouble in a shield") {
+  bool is_fixed = false;
+  shop c([&](workflow& w, const job&) {
+    charge(w).get();
+    if (!is_fixed) throw std::logic_error("a bug");
+    return w.shielded([&] { return act(w, "ship"); });
+  });
+  CHECK_THAT(c.start_and_end(), Contains("a bug"));
+  is_fixed = true;
+  c.down = {"ship"};
+  CHECK_THAT(c.cancel(), Contains("stuck: step 2"));
+  c.down.clear();
+  CHECK(c.resume() == "completed: ship");
+  CHECK(c.echoes() == "charge ship ");
+}
+
+TEST_CASE("trouble whose wait has thrown run_cancelled is not reported as unread") {
+  shop c([](workflow& w, const job&) { return std::to_string(w.call<tally>("t", add{13}).get()); });
+  CHECK_THAT(c.start_and_end(), Contains("stuck"));
+  const auto of_receiver = c.dead_letters();
+  CHECK(c.cancel() == cancelled);
+  CHECK(c.dead_letters() == of_receiver);
+}
+
 TEST_CASE("a child's key in use or a missing run makes the run stuck until it is resumed") {
   const bool is_child = GENERATE(true, false);
   shop c([is_child](workflow& w, const job& input) -> std::string {
@@ -173,6 +197,21 @@ TEST_CASE("an uncaught step_uncertain makes the run stuck, although its step has
   CHECK(c.echoes() == (resumes ? "charge " : "charge refund "));
 }
 
+TEST_CASE("the status of a stuck run names the later trouble that resume repeats too") {
+  shop c([](workflow& w, const job&) {
+    const auto first = w.call<tally>("t", add{13});
+    const auto second = w.call<tally>("t", add{13});
+    first.get();
+    return std::to_string(second.get());
+  });
+  c.start();
+  CHECK(c.status().phase == "stuck");
+  CHECK(c.status().waiting_for.size() == 2);
+  c.sim.rolling_upgrade(scripted_app<scripted>({.version = 2}).actors<step_limits>());
+  c.sim.run_for(5s);
+  CHECK(c.resume() == "completed: 26");
+}
+
 TEST_CASE("an effect that passes on a client's transient error is retried, and undoes nothing") {
   const auto code = GENERATE(error_code::outcome_unknown, error_code::unreachable);
   shop c([](workflow& w, const job&) {
@@ -204,6 +243,43 @@ TEST_CASE("a rejected undo step stops the undoing until resume repeats it") {
   CHECK(c.resume() == cancelled);
   CHECK(c.status().undone);
   CHECK(c.echoes() == "charge ship recall recall refund ");
+}
+
+TEST_CASE("a stuck run that is cancelled goes on undoing, although its bug is fixed meanwhile") {
+  const std::string then = GENERATE("returns", "restarts", "ships");
+  CAPTURE(then);
+  bool is_fixed = false;
+  shop c([&](workflow& w, const job&) -> std::string {
+    charge(w).get();
+    if (!is_fixed) throw std::logic_error("a bug");
+    if (then == "restarts") w.shielded([&] { w.restart(job{}); });
+    return then == "ships" ? w.shielded([&] { return act(w, "ship"); }) : "done";
+  });
+  c.declined = {"refund"};
+  CHECK_THAT(c.start_and_end(), Contains("a bug"));
+  CHECK_THAT(c.cancel(), Contains("stuck: step 3"));
+  is_fixed = true;
+  c.declined.clear();
+  CHECK(c.resume() == cancelled);
+  CHECK(c.echoes() == "charge refund refund ");
+}
+
+TEST_CASE("fixed code starts no step while the undoing of its stuck run waits for a call") {
+  bool is_fixed = false;
+  shop c([&](workflow& w, const job& input) -> std::string {
+    if (!input.text.empty()) return wait_for_note(w);
+    static_cast<void>(w.call<scripted>("other", note{}).undo(echo{"refund"}));
+    if (!is_fixed) throw std::logic_error("a bug");
+    return w.shielded([&] { return act(w, "ship"); });
+  });
+  REQUIRE(c.sim.call(c.sim.ref<scripted>("other"), job{"other"}));
+  REQUIRE(c.control(action::pause, "other").empty());
+  CHECK_THAT(c.start_and_end(), Contains("a bug"));
+  c.send(workflow::cancel{});
+  is_fixed = true;
+  REQUIRE(c.control(action::resume, "other").empty());
+  CHECK(c.end() == cancelled);
+  CHECK(c.echoes() == "refund ");
 }
 
 TEST_CASE("a parent does not get its child's failure before the child is undone") {
