@@ -7,7 +7,6 @@ seconds, and commands come at half seconds. So a case has the same order of even
 import itertools
 import math
 from collections import defaultdict
-from collections.abc import Iterator
 
 import programs
 from ledger import ROUND_MS, Case, Command, Entry, Ledger, Look
@@ -167,8 +166,8 @@ class Batch:
         if what == "started" and (index, number) in self.paused_calls:
             outcome = ledger.outcomes.get(number, "ok")
             time = self.slot(ledger, number, outcome)
-            if outcome == "no answer":
-                time = (self.round + 1) * ROUND_MS
+            if outcome == "no answer":  # After the commands that begin the next round.
+                time = (self.round + 1) * ROUND_MS + SLOT_MS * number
             self.agenda[time].append((index, "resume actor", number))
 
     # The operator.
@@ -248,13 +247,15 @@ class Batch:
         while page.get("next") is not None:
             page = yield from required(admin("dead-letters", "GET", **{"from": page["next"]}))
             for letter in page["items"]:
-                keys = [(letter.get(role) or {}).get("key") for role in ("actor", "sender")]
-                for index, run in [numbers_in(key) for key in keys if key and ":" not in key]:
-                    self.ledgers[index].looks[-1].letters.add(run)
+                key = letter["actor"]["key"]
+                index, number = map(int, key.split(":")) if ":" in key else numbers_in(key)
+                self.ledgers[index].looks[-1].letters.add(number)
 
 
-def remedies(ledger: Ledger) -> Iterator[tuple[str, int]]:
-    """The operator resumes a stuck run, and cancels and then terminates it if nothing changes."""
+def remedies(ledger: Ledger) -> list[tuple[str, int]]:
+    """The operator resumes a stuck run, and cancels and then terminates it if nothing changes.
+    Different commands would race with each other, so a round has only the mildest."""
+    due: dict[int, list[tuple[str, int]]] = defaultdict(list)
     progress = max([each.began for each in ledger.entries]
                    + [*ledger.seen.values(), *ledger.events.values(), 0])
     for run in ledger.runs:
@@ -265,4 +266,5 @@ def remedies(ledger: Ledger) -> Iterator[tuple[str, int]]:
         for name in tried:
             names = names[1:] if [name] == names[:1] else names
         if ledger.phase(run) == "stuck" and names:
-            yield names[0], run
+            due[len(names)].append((names[0], run))
+    return due[max(due, default=0)]

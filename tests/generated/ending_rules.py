@@ -24,6 +24,64 @@ def cancellations_reach_children(h: History) -> Violations:
                 yield Violation("a cancellation misses a child", child)
 
 
+def only_rejections_fail_runs(h: History) -> Violations:
+    for note in h.noted("failed"):
+        if h.statements[note.step].get("handler") in ("throw", "flaky"):
+            yield Violation("a handler's exception passes for a rejection", note.run, note.step)
+    for run in h.live_runs():
+        if h.phase(run) == "failed" and not h.may_be_cancelled(run) and not any(
+                note.value == "failed" for note in h.noted("throws", run)):
+            yield Violation("a run fails without a rejection or cancellation", run)
+
+
+def _tree(h: History, run: str) -> list[str]:
+    """It and its descendants, apart from those of the rounds that a restart has made final."""
+    return [run, *(each for step, statement in h.statements.items()
+                   if f"{run}.{step}" in h.statuses
+                   and statement["flow"] not in h.restarted_flows(run)
+                   for each in _tree(h, f"{run}.{step}"))]
+
+
+def _left_applied(h: History, run: str) -> list[tuple[str, str]]:
+    """The steps in its tree whose undo steps are due if it is undone, and have not run."""
+    return [(each, step) for each in _tree(h, run) for step, statement in h.statements.items()
+            if "undo" in statement and statement["flow"] not in h.restarted_flows(each)
+            and h.is_left_applied(each, step)]
+
+
+def failed_runs_undo_their_children(h: History) -> Violations:
+    for run in [each for each in h.live_runs() if h.phase(each) == "failed"]:
+        for child, step in _left_applied(h, run):
+            if child != run:
+                yield Violation("a failed run leaves a child's step applied", child, step)
+
+
+def given_up_steps_are_undone(h: History) -> Violations:
+    """A completed run's result shows which steps it has never received."""
+    for run in [each for each in h.live_runs() if h.phase(each) == "completed"]:
+        for step, outcome in dict(line.split() for line in h.result(run)).items():
+            statement, child = h.statements[step], f"{run}.{step}"
+            if outcome not in ("started", "uncertain") or "no_wait" in statement:
+                continue
+            if "undo" in statement and h.is_left_applied(run, step) or (
+                    child in h.statuses and _left_applied(h, child)):
+                yield Violation("a step that was given up is not undone", run, step)
+            if "undo" not in statement and statement["do"] in ("effect", "call") and (
+                    h.has_taken_effect(run, step) and not h.letters(run)):
+                yield Violation("a step that was given up takes effect without a trace", run, step)
+
+
+def undoing_waits_for_the_tree(h: History) -> Violations:
+    """A worker abandons an attempt at its timeout, and an operator may cancel one."""
+    for run in [] if h.sent("cancel effect") else h.live_runs():
+        for undo in h.undoing(run)[:1]:
+            for each in h.attempts:
+                is_running = each.run in _tree(h, run) and each.ended > undo.began + LATENCY_MS
+                if is_running and not (each.step.startswith("undo") or "timeout" in h.options(
+                        each.step) or h.has_crash(each.began, each.ended)):
+                    yield Violation("undoing begins while a step still runs", each.run, each.step)
+
+
 def only_begun_steps_are_uncertain(h: History) -> Violations:
     """A crash may come between the record of an attempt and its request."""
     for run, step in h.uncertain:
@@ -169,7 +227,8 @@ def sessions_are_separate(h: History) -> Violations:
             yield Violation("an earlier run reaches the next one", note.run, note.step)
 
 
-RULES = [cancellations_reach_children, only_begun_steps_are_uncertain,
+RULES = [cancellations_reach_children, only_rejections_fail_runs, failed_runs_undo_their_children,
+         given_up_steps_are_undone, undoing_waits_for_the_tree, only_begun_steps_are_uncertain,
          bugs_make_runs_stuck, undoing_does_not_linger, remaining_steps_can_be_stopped,
          failed_runs_leave_their_queues, retries_come_first, late_retries_name_their_option,
          reused_keys_start_one_run, sessions_are_separate]

@@ -7,20 +7,22 @@ can occur is tried once.
 
 import shlex
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
 import ledger_rules
 from batches import BUSY_MS_MAX, TICK_MS, Batch
 from ledger import ROUND_MS, Case, Ledger, Order
-from small_programs import Program, text_of
+from small_programs import Program, has_part, text_of
 from stages import Stage
 from violations import Violation
 
 OUTCOMES = ("late", "rejection", "exception", "no answer")
-UNDO_OUTCOMES = ("rejection", "exception")
-COMMANDS = ("cancel", "terminate", "pause", "repair")
+# Only the start of a call is seen, and not that of its undo step, so nothing could delay that.
+UNDO_OUTCOMES = {"step": ("rejection", "exception", "no answer"),
+                 "call": ("rejection", "exception")}
+COMMANDS = ("cancel", "terminate", "delete", "pause", "repair")
 BATCH_SIZE = 180  # A worker's schema has a type for each case, and must fit into 1 MiB.
 PROGRAMS_AT_ONCE = 200  # It bounds the memory.
 
@@ -40,7 +42,8 @@ def further_outcomes(ledger: Ledger, since: int) -> Iterator[tuple[Case, int]]:
     for number in sorted({each.step for each in ledger.entries} - ledger.outcomes.keys()):
         began = ledger.entries_of(number)[0].began
         if began >= since:
-            for outcome in OUTCOMES if number > 0 else UNDO_OUTCOMES:
+            kind = "call" if ledger.steps[abs(number)].kind == "call" else "step"
+            for outcome in OUTCOMES if number > 0 else UNDO_OUTCOMES[kind]:
                 outcomes = tuple(sorted([*case.outcomes, (number, outcome)]))
                 yield case._replace(outcomes=outcomes), max(since, second_of(began))
 
@@ -52,22 +55,21 @@ def orders(ledger: Ledger) -> Iterator[Order]:
     points = {second_of(time) + TICK_MS for time in times if time % ROUND_MS < BUSY_MS_MAX}
     for run in ledger.runs:
         began = ledger.saw(run, "started") if run else 0
-        names = (*COMMANDS, "delete") if run else COMMANDS
         yield from (Order(name, run, time) for time in sorted(points) if time > began
-                    for name in names)
+                    for name in COMMANDS)
         for count, look in enumerate(ledger.looks, 1):
             if look.phase(run) in ledger_rules.UNFINISHED:
-                yield from (Order(name, run, count * ROUND_MS) for name in names)
+                yield from (Order(name, run, count * ROUND_MS) for name in COMMANDS)
             elif look.phase(run) == "failed":
                 yield Order("repair", run, count * ROUND_MS)
 
 
-def successors(ledger: Ledger, since: int) -> Iterator[tuple[Case, int]]:
+def successors(ledger: Ledger, since: int, commands: Collection[str]) -> Iterator[tuple[Case, int]]:
     """The cases with one more trouble, each with that trouble's time."""
     yield from further_outcomes(ledger, since)
     if not ledger.case.order:
         yield from ((ledger.case._replace(order=each), each.time)
-                    for each in orders(ledger) if each.time >= since)
+                    for each in orders(ledger) if each.time >= since and each.name in commands)
 
 
 def violations_of(ledgers: dict[str, Ledger]) -> Iterator[Finding]:
@@ -79,10 +81,11 @@ def violations_of(ledgers: dict[str, Ledger]) -> Iterator[Finding]:
 
 
 class Enumerator:
-    def __init__(self, stages: list[Stage], troubles_max: float) -> None:
+    def __init__(self, stages: list[Stage], troubles_max: float, commands: Collection[str]) -> None:
         self.stages = stages
         self.troubles_max = troubles_max
-        self.cases = self.failed_cases = 0
+        self.commands = commands
+        self.programs = self.cases = self.failed_cases = 0
         self.counts: Counter[str] = Counter()
         self.smallest: dict[str, Finding] = {}
 
@@ -96,13 +99,13 @@ class Enumerator:
         batch.ledgers[0].error = error or batch.ledgers[0].error
         return batch.ledgers
 
-    def try_cases(self, cases: list[Case]) -> Iterator[Ledger]:
+    def try_cases(self, stages: list[Stage], cases: list[Case]) -> Iterator[Ledger]:
         """Yields the first language's ledger of each case."""
-        languages = [each.language for each in self.stages]
+        languages = [each.language for each in stages]
         for at in range(0, len(cases), BATCH_SIZE):
-            batch = [cases[at:at + BATCH_SIZE]] * len(self.stages)
+            batch = [cases[at:at + BATCH_SIZE]] * len(stages)
             with ThreadPoolExecutor() as pool:
-                results = list(pool.map(self.ledgers_of, self.stages, batch))
+                results = list(pool.map(self.ledgers_of, stages, batch))
             for ledgers in zip(*results):
                 self.record(list(violations_of(dict(zip(languages, ledgers)))))
                 yield ledgers[0]
@@ -116,18 +119,24 @@ class Enumerator:
             self.smallest[what] = min(self.smallest.get(what, each), each, key=size_of)
 
     def try_programs(self, programs: list[Program]) -> None:
+        """C++ has no `gather`, so only the other languages run the programs with one."""
+        self.try_on(self.stages, [each for each in programs if not has_part(each, "gather")])
+        if others := [each for each in self.stages if each.language != "cpp"]:
+            self.try_on(others, [each for each in programs if has_part(each, "gather")])
+
+    def try_on(self, stages: list[Stage], programs: list[Program]) -> None:
         for at in range(0, len(programs), PROGRAMS_AT_ONCE):
             cases = {Case(each): 0 for each in programs[at:at + PROGRAMS_AT_ONCE]}
+            self.programs += len(cases)
             troubles = 0
             while cases:
                 further: dict[Case, int] = {}
-                for ledger in self.try_cases(list(cases)):
+                for ledger in self.try_cases(stages, list(cases)):
                     if troubles < self.troubles_max and not ledger.error:
-                        further.update(successors(ledger, cases[ledger.case]))
+                        further.update(successors(ledger, cases[ledger.case], self.commands))
                 cases, troubles = further, troubles + 1
 
     def report(self, has_timelines: bool) -> None:
-        languages = [each.language for each in self.stages]
         for what, (violation, ledgers) in sorted(self.smallest.items()):
             case = next(iter(ledgers.values())).case
             print(f"{what}: {self.counts[what]} cases, such as\n  {case}:",
@@ -136,7 +145,7 @@ class Enumerator:
                 for language, ledger in ledgers.items():
                     print(f"  In {language}:\n{ledger.timeline()}")
                 print("  To repeat it:", shlex.join([
-                    "./test", "generated", "--language", *languages,
+                    "./test", "generated", "--language", *ledgers,
                     "--program", text_of(case.program), "--troubles", str(troubles_in(case))]))
 
 

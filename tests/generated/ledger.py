@@ -71,7 +71,7 @@ class Look(NamedTuple):
 
     time: float
     statuses: dict[int, dict]
-    letters: set[int]  # The runs that have a dead letter.
+    letters: set[int]  # The runs that have a dead letter, and the calls whose actors have one.
 
     def phase(self, run: int) -> str:
         return str(self.statuses.get(run, {}).get("phase", ""))

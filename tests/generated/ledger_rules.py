@@ -68,11 +68,15 @@ def reason_at(ledger: Ledger, run: int) -> float:
     return min(lost_at(ledger, each) for each in ledger.lineage(run))
 
 
+def places_of(ledger: Ledger, step: Step) -> list[Step]:
+    """It, and the steps that have started the runs above it."""
+    return [step, *(ledger.steps[run] for run in ledger.lineage(step.run) if run)]
+
+
 def must_be_undone(ledger: Ledger, step: Step) -> bool:
     """Its run or one above it has failed, or a function has given up on it or on such a run."""
-    places = [step, *(ledger.steps[run] for run in ledger.lineage(step.run) if run)]
     return any(ledger.phase(each.run) == "failed" or given_up_at(ledger, each) < NEVER
-               for each in places)
+               for each in places_of(ledger, step))
 
 
 def has_taken_effect(ledger: Ledger, step: Step) -> bool:
@@ -87,8 +91,8 @@ def undone_at(ledger: Ledger, step: Step) -> float:
 
 
 def is_reported(ledger: Ledger, step: Step) -> bool:
-    """A dead letter names its run, or a run above it."""
-    return not ledger.looks[-1].letters.isdisjoint(ledger.lineage(step.run))
+    """A dead letter names it, its run, or a run above that."""
+    return not ledger.looks[-1].letters.isdisjoint([step.number, *ledger.lineage(step.run)])
 
 
 def actions(ledger: Ledger, run: int = 0) -> list[Step]:
@@ -162,14 +166,15 @@ def undoing_has_a_reason(ledger: Ledger) -> Violations:
             yield _broken(2, "a run fails without a rejection or cancellation", run=run)
 
 
-def has_a_bug(ledger: Ledger) -> bool:
+def bugs(ledger: Ledger) -> list[Step]:
     """No `resume` helps against an uncaught deadline, or an undo step on a child."""
-    return any(ledger.when(run, "throws timeout") < NEVER or run and ledger.steps[run].has_undo
-               for run in ledger.runs)
+    return [each for each in ledger.steps.values() if each.kind == "child" and each.has_undo
+            or max(ledger.saw(each.number, "timeout"),
+                   ledger.when(each.run, "throws timeout")) < NEVER]
 
 
 def needs_a_decision(ledger: Ledger) -> bool:
-    return has_a_bug(ledger) or any(is_forced(ledger, run) for run in ledger.runs)
+    return bool(bugs(ledger)) or any(is_forced(ledger, run) for run in ledger.runs)
 
 
 def is_troubled(ledger: Ledger, look: Look) -> bool:
@@ -204,7 +209,8 @@ def only_trouble_stops_a_run(ledger: Ledger) -> Violations:
         yield _broken(2, "resume does not continue a run after its trouble", run=0)
     order = ledger.case.order
     if own_commands(ledger, "terminate") > 0 and not (
-            order and order.name in ("terminate", "delete")):
+            order and order.name in ("terminate", "delete")
+            or any(each.is_shielded for each in bugs(ledger))):
         yield _broken(2, "neither resume nor cancel ends a stuck run", run=0)
     for run in ledger.runs:
         if ledger.phase(run) in UNFINISHED:
@@ -242,17 +248,26 @@ def failed_undo_steps_stop_the_run(ledger: Ledger) -> Violations:
 def stopped_at(ledger: Ledger, step: Step) -> float:
     """From when an effect may get no further attempt. A shield defers all but a `terminate`."""
     runs = ledger.lineage(step.run)
-    times = [ledger.accepted(run, "terminate", "delete") for run in runs]
-    if not step.is_shielded:
-        times += [lost_at(ledger, run) for run in runs]
+    times = [ledger.accepted(run, "terminate") for run in runs]
+    # Deleting a run that has completed does not stop its children, nor its effects in C++.
+    times += [time for run in runs
+              if (time := ledger.accepted(run, "delete")) < ledger.when(run, "returns")]
+    returned = NEVER  # A cancellation passes a completed child only once its parent has failed.
+    for run in [] if any(each.is_shielded for each in places_of(ledger, step)) else runs:
+        if returned < ledger.accepted(run, "cancel"):
+            times += [ledger.when(run, "throws failed", "throws cancelled"),
+                      given_up_at(ledger, ledger.steps[run]) if run else NEVER]
+        else:
+            times.append(lost_at(ledger, run))
+        returned = min(returned, ledger.when(run, "returns"))
     return min(*times, given_up_at(ledger, step))
 
 
 def lost_work_is_stopped(ledger: Ledger) -> Violations:
-    if any(each.name in ("pause", "retry") and each.is_accepted for each in ledger.commands):
-        return  # The first delays a decision, and the second revokes it.
     for step in actions(ledger):
-        if step.kind == "step" and any(each.began > stopped_at(ledger, step) + LATENCY_MS
+        # A pause delays the decision on its way down the tree, and `retry` revokes it.
+        until = min(ledger.accepted(run, "pause", "retry") for run in ledger.lineage(step.run))
+        if step.kind == "step" and any(stopped_at(ledger, step) + LATENCY_MS < each.began < until
                                        for each in ledger.entries_of(step.number)):
             yield _broken(4, "a step begins after it was given up or cancelled", step.number)
 
@@ -262,16 +277,26 @@ def unseen_effects_are_reported(ledger: Ledger) -> Violations:
     for step in actions(ledger):
         if step.has_undo or is_received(ledger, step) or not ledger.is_applied(step.number):
             continue
-        if ledger.saw(step.number, "waits") < NEVER and not (
-                is_reported(ledger, step) or is_forced(ledger, step.run)):
+        if is_reported(ledger, step) or is_forced(ledger, step.run):
+            continue
+        if given_up_at(ledger, step) < NEVER and ledger.phase(step.run) == "completed":
             yield _broken(4, "a step that was given up takes effect without a trace", step.number)
+            continue
+        # A step that has succeeded is like one that was received, unless its own run refunds.
+        if not ledger.entries_of(step.number, "ok"):
+            is_refunded = any(first_undos(ledger))
+        else:
+            is_refunded = ledger.saw(step.number, "waits") < NEVER and any(
+                step.run in ledger.lineage(each.run) for each, _ in first_undos(ledger))
+        if is_refunded:
+            yield _broken(4, "work is both shipped and refunded without a trace", step.number)
 
 
 def has_lost_nothing(ledger: Ledger, run: int) -> bool:
     """Its function has returned, or each step below it has succeeded in time."""
     runs = [each for each in ledger.runs if run in ledger.lineage(each)]
-    return has_returned(ledger, run) or (
-        not has_a_bug(ledger) and not any(is_forced(ledger, each) for each in runs)
+    return has_returned(ledger, run) and all(each.run != run for each in bugs(ledger)) or (
+        not bugs(ledger) and not any(is_forced(ledger, each) for each in runs)
         and all(ledger.entries_of(each.number, "ok") for each in actions(ledger, run))
         and all(ledger.when(each, "throws uncertain", "throws failed") == NEVER for each in runs))
 
@@ -280,8 +305,12 @@ def only_lost_work_is_undone(ledger: Ledger) -> Violations:
     for run in ledger.runs:
         is_owned = run and (must_be_undone(ledger, ledger.steps[run]))
         if ledger.phase(run) == "failed" and has_lost_nothing(ledger, run) and not (
-                is_owned or is_forced(ledger, run) or was_cancelled_while_stuck(ledger, run)):
+                is_owned or is_forced(ledger, run)):
             yield _broken(5, "a run fails although it has lost no work", run=run)
+    for step in actions(ledger):
+        if any(each.began < ledger.saw(step.number, "cancelled") < NEVER
+               for each in ledger.entries_of(step.number, "ok")):
+            yield _broken(5, "a cancellation hides a step's result", step.number)
     for step, _ in first_undos(ledger):
         if not must_be_undone(ledger, step) and not is_forced(ledger, step.run):
             yield _broken(5, "a step of a completed run is undone", step.number)
@@ -289,12 +318,15 @@ def only_lost_work_is_undone(ledger: Ledger) -> Violations:
             yield _broken(5, "a rejected step is undone", step.number)
 
 
-def was_cancelled_while_stuck(ledger: Ledger, run: int) -> bool:
-    """That is how an operator asks for the undo."""
-    cancelled = ledger.accepted(run, "cancel")
-    return cancelled < NEVER and any(
-        each.ended <= cancelled and each.reply != "ok" and (each.step < 0 or each.reply != "reject")
-        for each in ledger.entries if ledger.steps[abs(each.step)].run == run)
+def shields_hold(ledger: Ledger) -> Violations:
+    """Only the function itself, or a `terminate`, ends a run that waits in a shield."""
+    for step in [each for each in ledger.steps.values() if each.is_shielded]:
+        run, number = step.run, step.number
+        has_left = ledger.when(run, "returns", "throws failed", "throws cancelled") < NEVER
+        is_cut_short = ledger.phase(run) == "failed" and ledger.saw(number, "waits") < NEVER and (
+            not (has_left or is_received(ledger, step) or is_forced(ledger, run)))
+        if is_cut_short or ledger.saw(number, "cancelled") < NEVER:
+            yield _broken(5, "a cancellation cuts a shield short", number)
 
 
 def undoing_waits_and_goes_in_reverse(ledger: Ledger) -> Violations:
@@ -315,8 +347,10 @@ def undoing_waits_and_goes_in_reverse(ledger: Ledger) -> Violations:
 
 def accepted_work_is_kept(ledger: Ledger) -> Violations:
     """A run that completes has shipped what was paid for, or a dead letter says otherwise."""
-    if not ledger.phase(0):
-        yield _broken(6, "a run disappears", run=0)
+    begun = {0, *(ledger.steps[number].run for number, _ in ledger.seen)}
+    for run in sorted(begun):
+        if not ledger.phase(run) and ledger.accepted(run, "delete") == NEVER:
+            yield _broken(6, "a run disappears", run=run)
     for step in ledger.steps.values():
         is_done = (ledger.when(step.number, "returns") < NEVER if step.kind == "child"
                    else bool(ledger.entries_of(step.number, "ok")))
@@ -327,6 +361,14 @@ def accepted_work_is_kept(ledger: Ledger) -> Violations:
                 or is_forced(ledger, step.number if step.kind == "child" else step.run)
                 or is_reported(ledger, step)):
             yield _broken(6, "a step that was never awaited is dropped", step.number)
+
+
+def dead_letters_have_a_cause(ledger: Ledger) -> Violations:
+    """Otherwise an engine could excuse any loss by writing one for every run."""
+    if ledger.looks[-1].letters & set(ledger.runs) and not needs_a_decision(ledger) and all(
+            is_received(ledger, each) for each in ledger.steps.values()
+            if ledger.saw(each.number, "started") < NEVER):
+        yield _broken(6, "a dead letter appears although every outcome was received", run=0)
 
 
 def responses_are_true(ledger: Ledger) -> Violations:
@@ -350,8 +392,15 @@ def responses_are_true(ledger: Ledger) -> Violations:
 RULES = [nothing_applies_twice, cancelled_functions_fail, functions_see_only_rejections,
          undoing_has_a_reason, only_trouble_stops_a_run, lost_steps_are_undone,
          failed_undo_steps_stop_the_run, lost_work_is_stopped, unseen_effects_are_reported,
-         only_lost_work_is_undone, undoing_waits_and_goes_in_reverse, accepted_work_is_kept,
-         responses_are_true]
+         only_lost_work_is_undone, shields_hold, undoing_waits_and_goes_in_reverse,
+         accepted_work_is_kept, dead_letters_have_a_cause, responses_are_true]
+
+
+def has_retries_beside_a_bug(ledger: Ledger) -> bool:
+    """A stuck run's effects are retried in C++, and wait in a worker. So an effect may succeed only
+    in C++ if its run stays stuck."""
+    return any(each.kind == "step" and ledger.outcomes.get(each.number) == "exception"
+               and each.run == bug.run for bug in bugs(ledger) for each in actions(ledger))
 
 
 def summary(ledger: Ledger) -> dict[str, object]:
@@ -359,18 +408,28 @@ def summary(ledger: Ledger) -> dict[str, object]:
     last = ledger.looks[-1]
     applied = {each.step for each in ledger.entries if each.is_applied}
     return {
-        "the phases": [[look.phase(run) for run in ledger.runs] for look in ledger.looks],
+        "the last phases": [last.phase(run) for run in ledger.runs],
         "the applied steps": sorted(each for each in applied if each > 0),
         "the undo steps": [-each.step for each in ledger.entries
                            if each.step < 0 and each.is_applied],
-        "the responses": [(each.name, each.run, each.is_accepted) for each in ledger.commands],
-        "the dead letters": sorted(last.letters),
         "`undone`": [run for run in ledger.runs if last.statuses[run].get("undone")]}
+
+
+def course(ledger: Ledger) -> dict[str, object]:
+    """What must be equal too, unless a documented difference applies."""
+    return {
+        "the phases": [[look.phase(run) for run in ledger.runs] for look in ledger.looks],
+        "the responses": [(each.name, each.run, each.is_accepted) for each in ledger.commands],
+        "the dead letters": sorted(ledger.looks[-1].letters)}
 
 
 def compare(ledgers: dict[str, Ledger]) -> Violations:
     """The ledgers of one case, by language."""
-    summaries = {language: summary(each) for language, each in ledgers.items()}
+    may_differ = "cpp" in ledgers and has_retries_beside_a_bug(ledgers["cpp"])
+    if may_differ and ledgers["cpp"].case.order:  # It would come at different points.
+        return
+    summaries = {language: summary(each) | ({} if may_differ else course(each))
+                 for language, each in ledgers.items()}
     first, *others = summaries.values()
     for part in [part for part in first if any(each[part] != first[part] for each in others)][:1]:
         yield Violation(f"the languages differ in {part}", detail=", ".join(

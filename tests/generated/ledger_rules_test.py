@@ -71,10 +71,10 @@ class PlantedFaults(unittest.TestCase):
                    "run 0 returns; look {}", "failed", "completed", order=CANCELS)
 
     def test_a_handlers_bug_that_looks_like_a_rejection(self):
-        for seen in "see 1 failed; ", "":
+        for seen, letter in [("see 1 failed; ", ""), ("", "+letter")]:
             self.finds("rule 2: other trouble passes for a rejection", "catch(call)",
                        "wait 1; 1 {}; " + seen + "run 0 catches failed; run 0 returns; "
-                       "look completed +letter", "reject", "error")
+                       "look completed " + letter, "reject", "error")
 
     def test_a_terminated_child_that_looks_like_a_rejection(self):
         self.finds("rule 2: other trouble passes for a rejection", "child(step)",
@@ -94,8 +94,9 @@ class PlantedFaults(unittest.TestCase):
     def test_a_refund_after_a_timeout(self):
         for what in ("rule 2: a step is undone without a rejection or cancellation",
                      "rule 2: a run fails without a rejection or cancellation"):
-            self.finds(what, "deadline(step_undo)", "wait 1; 1 ok; run 0 throws timeout; "
-                       "{}-1 ok; look failed +undone", "look stuck; cancel 0; ", "")
+            self.finds(what, "deadline(step_undo)", "wait 1; 1 ok; see 1 timeout; "
+                       "run 0 throws timeout; {}-1 ok; look failed +undone",
+                       "look stuck; cancel 0; ", "")
 
     def test_a_run_that_hangs_unseen(self):
         self.finds("rule 2: a run neither ends nor is stuck", "step",
@@ -152,9 +153,20 @@ class PlantedFaults(unittest.TestCase):
                    "look completed +letter", "1 error; run 0 returns", "run 0 returns; 1 error")
 
     def test_a_shipment_with_a_lost_response_before_a_refund(self):
-        self.finds("rule 4: a step that was given up takes effect without a trace",
+        self.finds("rule 4: work is both shipped and refunded without a trace",
                    "step_undo, step", "do 1; wait 2; 2 lost; cancel 0; run 0 throws cancelled; "
                    "-1 ok; look failed +undone {}", "+letter", "", order=CANCELS)
+
+    def test_a_late_shipment_before_a_refund(self):
+        self.finds("rule 4: work is both shipped and refunded without a trace",
+                   "step_undo, deadline(step)", "do 1; wait 2; see 2 timeout; "
+                   "run 0 throws timeout; 2 ok; look stuck; cancel 0; -1 ok; "
+                   "look failed +undone {}", "+letter", "")
+
+    def test_a_late_payment_without_a_refund(self):
+        self.finds("rule 4: a step that was given up takes effect without a trace",
+                   "catch(deadline(step))", "wait 1; 1 ok; run 0 catches timeout; run 0 returns; "
+                   "look completed {}", "+letter", "")
 
     def test_a_late_cancellation_that_refunds_a_shipped_order(self):
         for ending in "run 0 returns", "run 0 throws cancelled":
@@ -162,6 +174,28 @@ class PlantedFaults(unittest.TestCase):
                        "do 1; wait 2; 2 ok; cancel 0; see 2 ok; {}",
                        "run 0 returns; look completed",
                        ending + "; -1 ok; look failed +undone", order=CANCELS)
+
+    def test_a_refund_although_a_shield_has_shipped_after_an_outage(self):
+        self.finds("rule 5: a run fails although it has lost no work", "step_undo, shield(step)",
+                   "do 1; wait 2; 2 lost; cancel 0; look stuck; resume 0; do 2; run 0 returns; {}",
+                   "look completed", "-1 ok; look failed +undone", order=CANCELS)
+
+    def test_a_refund_of_a_run_that_is_stuck_in_a_shield(self):
+        self.finds("rule 5: a cancellation cuts a shield short", "step_undo, shield(step, step)",
+                   "do 1; do 2; wait 3; 3 error; look stuck; cancel 0; {}",
+                   "look stuck; resume 0; wait 3; 3 ok; see 3 ok; run 0 returns; look completed",
+                   "-1 ok; look failed +undone", order=CANCELS)
+
+    def test_a_cancellation_that_hides_a_shipment(self):
+        self.finds("rule 5: a cancellation hides a step's result", "step, step",
+                   "wait 1; 1 ok; cancel 0; see 1 {}; run 0 throws cancelled; look failed",
+                   "ok", "cancelled", order=CANCELS)
+
+    def test_a_refund_after_a_shipment_that_nothing_awaits(self):
+        self.finds("rule 4: work is both shipped and refunded without a trace",
+                   "unawaited(step), step_undo, step",
+                   "start 1; 1 lost; do 2; wait 3; 3 reject; see 3 failed; run 0 throws failed; "
+                   "-2 ok; look failed +undone {}", "+letter", "")
 
     def test_a_refund_in_a_completed_run(self):
         self.finds("rule 5: a step of a completed run is undone", "step_undo",
@@ -197,6 +231,8 @@ class PlantedFaults(unittest.TestCase):
                    "wait 1; 1 {}; see 1 ok; run 0 returns; look completed", "ok", "error")
         self.finds("rule 6: a run disappears", "step", "do 1; run 0 returns; look {}",
                    "completed", "absent")
+        self.finds("rule 6: a dead letter appears although every outcome was received", "step",
+                   "do 1; run 0 returns; look completed {}", "", "+letter")
 
     def test_wrong_responses(self):
         self.finds("rule 7: a cancellation is accepted, and changes nothing", "step",
@@ -231,9 +267,9 @@ class Enumeration(unittest.TestCase):
     def test_a_case_is_followed_by_each_later_outcome_and_command(self):
         ledger = ledger_of("step_undo, step", REJECTED + "; -1 ok; look failed +undone",
                            outcomes=((2, "rejection"),))
-        cases = [case for case, _ in enumerator.successors(ledger, since=5000)]
+        cases = [case for case, _ in enumerator.successors(ledger, 5000, enumerator.COMMANDS)]
         self.assertEqual([each.outcomes[0] for each in cases if not each.order],
-                         [(-1, "rejection"), (-1, "exception")])
+                         [(-1, "rejection"), (-1, "exception"), (-1, "no answer")])
         self.assertEqual({each.order for each in cases if each.order},
                          {Order(name, 0, time) for name in enumerator.COMMANDS
                           for time in (5500, 6500, 8500)} | {Order("repair", 0, ROUND_MS)})

@@ -59,6 +59,7 @@ def possible_reasons(h: History, command: Command) -> set[str]:
         starts = [each for each in h.sent("start", run=key)
                   if not each.error and each.replied <= command.sent]
         holds["run_not_found"] = not starts or not h.phase(key)
+    if command.name in ("signal", "cancel", "resume") or "input" in command.action:
         holds["run_finished"] = key in h.statuses and (
             (h.statuses[key][-1].get("ended_ms") or 0) <= command.replied + LATENCY_MS
             or h.sent("retry", run=key))
@@ -355,7 +356,8 @@ def steps_take_effect(h: History) -> Violations:
                     outcome == "failed" and kind == "call" and is_applied):
                 yield Violation("a step reports the wrong outcome", run, step)
             is_purged = kind == "send" and h.purged("ledger")
-            if outcome == "started" and not (
+            continues = kind == "send" or "no_wait" in h.statements[step]  # Others are given up.
+            if outcome == "started" and continues and not (
                     is_applied or is_purged or h.letters(run) or h.may_be_cancelled(run)):
                 yield Violation("a step is dropped", run, step)
 
@@ -376,7 +378,8 @@ def awaits_give_the_outcome(h: History) -> Violations:
         if not has_begun or not h.phase(other) or h.purged(other) or h.sent("retry", run=other):
             continue
         wrong = "failed" if h.phase(other) == "completed" else "ok"
-        if Note(start.run, start.step, wrong) in h.notes:
+        is_reopened = wrong == "ok" and "." in other and h.noted("returns", other)  # By its parent.
+        if Note(start.run, start.step, wrong) in h.notes and not is_reopened:
             yield Violation("an awaited run has another outcome", start.run, start.step)
 
 

@@ -31,7 +31,8 @@ PROGRAM = {"lifetimes_ms": [5000, 10**9], "limit": 1, "flows": {"a": [
     {"id": "junk", "do": "effect", "unstorable": True},
     {"id": "safe", "do": "shielded", "body": [{"id": "wire", "do": "sleep"}]},
     {"id": "quit", "do": "fail"},
-    {"id": "again", "do": "restart"}], "again": [{"id": "rest", "do": "sleep"}]}}
+    {"id": "again", "do": "restart"}], "again": [{"id": "rest", "do": "sleep"}],
+    "part": [{"id": "seat", "do": "effect", "undo": {}}]}}
 
 
 class Rules(unittest.TestCase):
@@ -40,7 +41,9 @@ class Rules(unittest.TestCase):
                        "cancel_requested": False}
         self.items = []
         self.h = History(PROGRAM, statuses={"a1": [self.status]},
-                         actors={"a": {"items": self.items, "removed": []}})
+                         actors={"a": {"items": self.items, "removed": []}},
+                         notes=[Note(run, "", "throws", "failed")  # So that they may fail.
+                                for run in ("a1", "a1.part", "b1")])
 
     def attempt(self, step, reply="ok", run="a1"):
         self.h.now += 2000
@@ -324,7 +327,7 @@ class Rules(unittest.TestCase):
         self.status["phase"] = "failed"
         self.attempt("undo book")
         with self.breaks("a step begins after undoing has"):
-            self.attempt("pay")
+            self.attempt("pay").ended = 0
 
     def test_a_signal_is_received_once(self):
         first = self.signal()
@@ -355,6 +358,7 @@ class Rules(unittest.TestCase):
             book.reply = "error"
 
     def test_a_step_without_a_wait_runs_or_is_a_dead_letter(self):
+        self.h.statements["mail"]["no_wait"] = True
         self.status["result"] = ["mail started"]
         self.h.dead_letters.append({"actor": {"key": "a1"}})
         with self.breaks("a step is dropped"):
@@ -518,6 +522,49 @@ class Rules(unittest.TestCase):
         self.h.statuses["a1.part"].insert(0, child)
         with self.breaks("undoing waits for a child that it has not cancelled"):
             child["cancel_requested"] = False
+
+    def test_a_run_fails_only_after_a_rejection_or_cancellation(self):
+        self.status["phase"] = "failed"
+        with self.breaks("a run fails without a rejection or cancellation"):
+            self.h.notes[0].value = "timeout"
+
+    def test_a_handler_s_exception_is_no_rejection(self):
+        with self.breaks("a handler's exception passes for a rejection"):
+            self.note("tell", "failed")
+
+    def test_a_failed_run_undoes_its_child(self):
+        self.status["phase"] = "failed"
+        self.child(phase="completed")
+        self.attempt("undo part")
+        with self.breaks("a failed run leaves a child's step applied"):
+            self.attempt("seat", run="a1.part").ended = 0
+
+    def test_a_step_that_was_given_up_is_undone(self):
+        self.attempt("book")
+        self.status["result"] = ["book started", "book ok"]
+        with self.breaks("a step that was given up is not undone"):
+            self.status["result"].pop()
+
+    def test_a_step_that_was_given_up_is_reported_if_nothing_undoes_it(self):
+        self.status["result"] = ["post started"]
+        with self.breaks("a step that was given up takes effect without a trace"):
+            self.attempt("post")
+
+    def test_a_child_that_was_given_up_is_undone(self):
+        self.child()
+        self.status["result"] = ["part started"]
+        self.attempt("seat", run="a1.part")
+        self.assertIn("a step that was given up is not undone",
+                      [each.what for each in rules.check(self.h)])
+
+    def test_undoing_waits_for_a_child_s_step(self):
+        self.status["phase"] = "failed"
+        self.child()
+        self.attempt("book")
+        shipment = self.attempt("post", run="a1.part")
+        self.attempt("undo book")
+        with self.breaks("undoing begins while a step still runs"):
+            shipment.ended += 4000
 
     def test_a_finished_run_s_effects_can_be_stopped(self):
         self.status["ended_ms"] = 1

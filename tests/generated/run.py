@@ -14,7 +14,7 @@ import programs
 import rules
 import small_programs
 from batches import STEPS_MAX
-from enumerator import Enumerator
+from enumerator import COMMANDS, Enumerator
 from history import History
 from rules import Violation
 from stages import Stage
@@ -95,13 +95,13 @@ class Search:
         return not failed
 
     def enumerate(self, small: list[small_programs.Program]) -> bool:
-        found = Enumerator(self.stages, self.options.troubles)
+        found = Enumerator(self.stages, self.options.troubles, self.options.commands)
         try:
             found.try_programs(small)
         finally:  # Also after Ctrl-C.
             found.report(has_timelines=not self.options.list)
-            print(f"{len(small)} programs, {found.cases} cases, {found.failed_cases} failed")
-        return not found.failed_cases
+            print(f"{found.programs} programs, {found.cases} cases, {found.failed_cases} failed")
+        return found.cases > 0 and not found.failed_cases
 
     def shrink(self, program: dict, title: str) -> Path:
         """Returns the program's file, which is beside that of the plan."""
@@ -147,14 +147,18 @@ def main() -> int:
         help="leave out the programs that have one of these parts")
     add("--program", type=small_programs.parse, action="append", default=[], metavar="TEXT",
         help="enumerate the cases of this program")
+    add("--larger", action="store_true", help="and those of some larger programs")
+    add("--commands", nargs="*", choices=COMMANDS, default=COMMANDS, help="default: all")
     add("--troubles", type=int, default=math.inf, help="the most in one case; default: no limit")
     add("--list", action="store_true", help="list all failures, without shrinking or timelines")
     add("--repeat", type=Path, metavar="FILE", help="run a saved program with its plan")
     add("--directory", type=Path, default=BUILD / "generated", help="for saved programs and plans")
     options = parser.parse_args()
-    without = frozenset(options.without + ["gather"] * ("cpp" in options.language))
     small = [each for size in options.parts or [] if size
-             for each in small_programs.programs(size, without)] + options.program
+             for each in small_programs.programs(size, frozenset(options.without))]
+    small += [*options.program, *map(small_programs.parse, small_programs.LARGER * options.larger)]
+    if options.parts and not small:
+        parser.error("no program has these parts")
     if any(len(small_programs.steps_of(each)) > STEPS_MAX for each in small):
         parser.error(f"a program can have at most {STEPS_MAX} steps, calls and children")
     if small and any(each.endswith("processes") for each in options.language):

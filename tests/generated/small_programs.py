@@ -15,6 +15,22 @@ CHILDREN = ("child", "child_undo")
 WAITS = {"unawaited": 1, "deadline": 1, "parallel": 2, "gather": 2, "race": 2}  # With their steps.
 SCOPES = ("shield", "catch")
 NAMES = (*ACTIONS, *CHILDREN, *WAITS, *SCOPES)
+# Shapes of ordinary programs that have too many parts to be enumerated.
+LARGER = (
+    "step_undo, shield(step, step)",
+    "step_undo, shield(step, unawaited(step))",
+    "step_undo, race(step, step)",
+    "step_undo, child(shield(step))",
+    "step_undo, unawaited(child(step_undo, step)), step",
+    "catch(deadline(step_undo)), step",
+    "catch(deadline(child(step_undo))), step",
+    "catch(child(step_undo, step)), step",
+    "catch(gather(step_undo, step)), step",
+    "race(child(step_undo), step_undo)",
+    "parallel(child(step_undo), child(shield(step))), step",
+    "child(child(step_undo)), step",
+    "child(unawaited(step_undo)), step",
+)
 
 
 class Part(NamedTuple):
@@ -35,11 +51,15 @@ class Step(NamedTuple):
     kind: str  # "step", "call" or "child"
     has_undo: bool
     run: int  # 0, or the number of the child that starts it
-    is_shielded: bool  # Also by a shield around its run.
+    is_shielded: bool  # In its own run.
 
 
 def text_of(program: Program) -> str:
     return ", ".join(map(str, program))
+
+
+def has_part(program: Program, name: str) -> bool:
+    return any(each.name == name or has_part(each.parts, name) for each in program)
 
 
 def parse(text: str) -> Program:
@@ -101,7 +121,7 @@ def steps_of(program: Program) -> dict[int, Step]:
             if each.name in ACTIONS + CHILDREN:
                 number = len(found) + 1
                 found[number] = Step(number, kind, bool(undo), run, is_shielded)
-                add(each.parts, number, is_shielded)
+                add(each.parts, number, False)
             else:
                 add(each.parts, run, is_shielded or kind == "shield")
 

@@ -7,7 +7,7 @@ import json
 from collections.abc import Generator
 
 from history import RECOVERY_MS, Command, History, waits_of
-from programs import FLOWS, HOUR_MS, LONG_WAIT_MS, MINUTE_MS, SESSION, TIMER_MS
+from programs import FLOWS, LONG_WAIT_MS, MINUTE_MS, SESSION, TIMER_MS
 
 Task = Generator[dict, dict, object]
 ROUTES = {"retry": "retry-runs", "terminate": "terminate-runs", "delete": "delete-runs",
@@ -124,14 +124,6 @@ class Users:
                 yield from self.activate(2 if name == "upgrade" else 1)
             case "wait":
                 yield {"do": "wait", "ms": 1500}
-            case "hour" | "days":
-                yield {"do": "wait", "ms": HOUR_MS if name == "hour" else LONG_WAIT_MS}
-            case "weekend":
-                yield from self.pause_all(LONG_WAIT_MS, type="job")
-            case "cancel payment":
-                payments = [each for each in self.history.runs() if each.startswith(run + ".")
-                            and "pays" in self.history.statements[each.rpartition(".")[2]]]
-                yield from self.control("cancel", max(payments, key=len, default=run))
             case "outage":
                 self.history.crashes.append(self.history.now)
                 yield {"do": "kill workers"}
@@ -247,12 +239,24 @@ class Users:
                 self.history.waiting.append((run, self.history.now))
 
     def remedy(self, run: str) -> list[str]:
-        """A run that two resumes have not changed is cancelled, and after that given up."""
+        """A run that two resumes have not changed is cancelled, and after that given up. Only a
+        shield is a reason to terminate it."""
         statuses = self.history.statuses[run]
+        if "." not in run and any(self.is_stuck_in_a_shield(each) for each in self.history.statuses
+                                  if each.partition(".")[0] == run):
+            return ["terminate"]
         if statuses[-1]["phase"] == "stuck":
             looks = statuses.count(statuses[-1])
             return ["resume"] * (looks < 3) + ["cancel"] * (looks == 3)
         return ["signal"] * ("signal" in waits_of(statuses[-1]))
+
+    def is_stuck_in_a_shield(self, run: str) -> bool:
+        """Although it has been cancelled, and then resumed."""
+        history, statuses = self.history, self.history.statuses[run]
+        last, started = statuses[-1], history.noted("started", run)
+        return (last["phase"] == "stuck" and last["cancel_requested"] and statuses.count(last) > 2
+                and not history.undoing(run)
+                and any(history.blocks(each.step, "shielded") for each in started))
 
     def may_have_long_waits(self) -> bool:
         """One may have begun since the last look did, and then has not ended yet."""

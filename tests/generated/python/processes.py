@@ -27,6 +27,7 @@ TROUPECTL = Path(os.environ["TROUPED"]).with_name("troupectl")
 RUNS = "/actors/v1/generated/job"
 PAUSE_SECONDS = 3  # Longer than an election.
 SLEEP_MS_MAX = 60_000
+TREE_WAITS = ("stopping", "troupe_run_undo")
 
 
 class Stage:
@@ -135,7 +136,7 @@ class Stage:
         return not ledger.get("inbox_items") or bool(ledger.get("pause"))
 
     def awaits_a_run(self, key: str) -> bool:
-        return any(step["kind"] == "child" or step["name"] == "troupe_run_result"
+        return any(step["kind"] == "child" or step["name"] in ("troupe_run_result", *TREE_WAITS)
                    for step in self.request(f"{RUNS}/{key}/status", "POST")["waiting_for"])
 
     async def perform(self, action: dict) -> object:

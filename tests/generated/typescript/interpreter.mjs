@@ -11,7 +11,8 @@ class Declined extends Error {}
 const isCaught = (error) =>
   [troupe.StepFailed, troupe.StepUncertain, Declined].some((type) => error instanceof type);
 const OUTCOMES = [[troupe.RunCancelled, "cancelled"], [troupe.StepTimeout, "timeout"],
-  [troupe.StepUncertain, "uncertain"], [troupe.StepFailed, "failed"], [Declined, "failed"]];
+  [troupe.StepUncertain, "uncertain"], [troupe.StepFailed, "failed"], [Declined, "failed"],
+  [troupe.Reject, "failed"]];
 const outcomeOf = (error) => OUTCOMES.find(([type]) => error instanceof type)?.[1] ?? "bug";
 /** An input's struct, before and after it is renamed. */
 const FLOWS = ["flow", "route"].map((id) => z.object({ name: z.string() }).meta({ id }));
