@@ -69,14 +69,16 @@ async function start(
     const { phase, error } = await sim.client.workflow(Job, key).status();
     return error ? `${phase}: ${error.split("\n", 1)[0]}` : phase;
   };
+  const connection = { endpoints: [endpointOf(1)], token: "" };
+  const transport = new Transport(connection, 10_000, networkOf(sim.world, 2));
   const letters = async (): Promise<string[]> => {
     const path = "/admin/v1/apps/shop/dead-letters";
-    const connection = { endpoints: [endpointOf(1)], token: "" };
-    const transport = new Transport(connection, 10_000, networkOf(sim.world, 2));
     const { items } = (await transport.send({ path, query: {} })).json as { items: object[] };
     return items.map((item) => JSON.stringify(item));
   };
-  return { sim, run, after, letters };
+  const retry = () => transport.send(
+    { path: "/admin/v1/apps/shop/retry-runs", query: { type: "Job", key: "order" }, body: "" });
+  return { sim, run, after, letters, retry };
 }
 
 test("a program that names an earlier rule fails when it is defined", () => {
@@ -184,6 +186,86 @@ for (const [name, ship] of Object.entries(SHIELDED_TROUBLES)) {
     assert.deepEqual([await after(), done], ["completed", ["charge", "ship"]]);
   });
 }
+
+const AFTER_THE_FIX: Record<string, Body> = {
+  returns: () => Promise.resolve(),
+  restarts: (w) => w.shielded(() => w.restart({})),
+  ships: (w) => w.shielded(() => plain(w, "ship")),
+};
+for (const [name, rest] of Object.entries(AFTER_THE_FIX)) {
+  test(`a cancelled stuck run goes on undoing, although its fixed code ${name}`, async (t) => {
+    const { run, after } = await start(t, async (w) => {
+      await charge(w);
+      if (faults.has("code")) throw new TypeError("bug");
+      await rest(w);
+    }, { code: "down", refund: "declined" });
+    await run.cancel();
+    assert.match(await after(), /^stuck: step 3 .*declined/);
+    faults.clear();
+    await run.resume();
+    assert.deepEqual([await after(), done], [CANCELLED, ["charge", "refund"]]);
+  });
+}
+
+for (const waits of [false, true]) {
+  const what = waits ? "waits for it" : "ships at once";
+  test(`undoing that waits for a call goes on, although fixed code ${what}`, async (t) => {
+    const { sim, run, after } = await start(t, async (w) => {
+      const payment = w.call(Service, "s", "act", { text: "charge" }).undo(act, "refund");
+      if (faults.has("code")) throw new TypeError("bug");
+      if (waits) await payment;
+      await w.shielded(() => plain(w, "ship"));
+    }, { code: "down", charge: "slow" });
+    await run.cancel();
+    await sim.advance(1000);
+    sim.killWorker();
+    faults.clear();
+    assert.deepEqual([await after(), done], [CANCELLED, ["charge", "refund"]]);
+  });
+}
+
+test("undoing that waits for a call goes on, although new code catches the error", async (t) => {
+  const { sim, after } = await start(t, async (w) => {
+    void w.call(Service, "s", "act", { text: "charge" }).undo(act, "refund");
+    await plain(w, "check").catch((error: unknown) => {
+      if (faults.has("code")) throw error;
+    });
+    await plain(w, "ship");
+  }, { code: "down", charge: "slow", check: "declined" });
+  sim.killWorker();
+  faults.clear();
+  assert.deepEqual([await after(), done], ["failed: declined", ["charge", "refund"]]);
+});
+
+test("a retry continues a failed run whose undoing has found nothing to undo", async (t) => {
+  const { after, retry } =
+    await start(t, async (w) => [await charge(w), await plain(w, "ship")], { charge: "declined" });
+  assert.equal(await after(), "failed: declined");
+  faults.clear();
+  await retry();
+  assert.deepEqual([await after(), done], ["completed", ["charge", "ship"]]);
+});
+
+test("trouble whose wait has thrown RunCancelled is not reported as unread", async (t) => {
+  const { run, after, letters } =
+    await start(t, (w) => w.call(Service, "s", "act", { text: "take" }), { take: "down" });
+  assert.match(await after(), /^stuck: /);
+  const ofReceiver = await letters();
+  await run.cancel();
+  assert.deepEqual([await after(), await letters()], [CANCELLED, ofReceiver]);
+});
+
+test("the status of a stuck run names the later trouble that resume repeats too", async (t) => {
+  const { run, after } = await start(t, async (w) => {
+    const calls = ["a", "b"].map((text) => w.call(Service, "s", "act", { text }));
+    for (const call of calls) await call;
+  }, { a: "down", b: "down" });
+  assert.match(await after(), /^stuck: /);
+  assert.equal((await run.status()).waiting_for.length, 2);
+  faults.clear();
+  await run.resume();
+  assert.deepEqual([await after(), done], ["completed", ["a", "b"]]);
+});
 
 test("a rejected undo step stops the undoing until it succeeds", async (t) => {
   const { run, after } = await start(t, async (w) => {

@@ -277,7 +277,7 @@ export class Execution {
     if (!this.ending && this.#decision?.next().done === false) return true;
     while (!this.ending) {
       if (this.#throwCancellations()) return true;
-      if (this.#waits.all.size === 0) this.#undoInstead();
+      if (!this.#failAgain() && this.#waits.all.size === 0) this.#undoInstead();
       const ending = this.#isOver && this.#inFlight.size === 0 && this.#undoing.proceed();
       this.ending ??= ending || undefined;
       if (this.ending) break;
@@ -339,7 +339,12 @@ export class Execution {
     if (journal.isStrict && steps.some(({ kind, entry }) => kind === "child" && !entry?.outcome)) {
       this.stopEffects();
     }
-    if (steps.length > 0 && !this.#finder) journal.beginUndoing(error, [...children]);
+    if (steps.length === 0 || this.#finder) return;
+    if (this.hasRules8 && this.#hasFailed && this.#mayDecide && !journal.undoneAt) {
+      const place = { deliveries: this.#position, steps: this.steps.length, timeReads: 0 };
+      journal.fix({ undoneAt: { ...place, error: shorten(error) } });
+    }
+    journal.beginUndoing(error, [...children]);
   }
 
   /** For the steps that a function has given up when it returns or restarts. */
@@ -440,7 +445,7 @@ export class Execution {
     if (mayAct && plan.effect) this.#noteAction(plan.effect, false);
     if (mayAct) this.#passResumePoints();
     const isDeadline = plan.request.do === "sleep" && plan.request.name === DEADLINE;
-    if (mayAct && (isShielded || !this.#isStopping)) {
+    if (mayAct && (isShielded || !this.#isStopping) && !this.#failAgain()) {
       const step = this.record(plan, isShielded);
       if (!isDeadline) this.#isInShield = isShielded;
       if (step.kind === "child" && step.entry && this.run.journal.isStrict) this.#undoing.own(step);
@@ -700,6 +705,14 @@ export class Execution {
     return undoes;
   }
 
+  /** Changed code must not go on where undoing has begun. Returns whether it has stopped that. */
+  #failAgain(): boolean {
+    const { undoneAt } = this.run.journal;
+    if (this.#isOver || !undoneAt || !this.#hasReached(undoneAt)) return false;
+    this.#finish({ kind: "failed", text: undoneAt.error });
+    return true;
+  }
+
   /** Under rules 8, only until a step starts, which is in a shield and may move money. */
   #isUndoneIfStuck(): boolean {
     return this.run.journal.resumePoints.some((point) => point.undoes && this.#hasReached(point) &&
@@ -742,6 +755,7 @@ export class Execution {
       this.#isOver = true;
       return;
     }
+    if (ending.kind !== "failed" && this.#failAgain()) return;
     this.#passResumePoints();
     const { hasRules8, isStrict } = this.run.journal;
     // Only under the rule "stop" may a function answer its cancellation with a result.

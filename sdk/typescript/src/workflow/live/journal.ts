@@ -148,6 +148,7 @@ interface Options {
   skipped?: number;
   child?: number;
   undoneFrom?: number;
+  undoneAt?: Failure;
   verdict?: Verdict;
 }
 
@@ -178,6 +179,11 @@ export interface ResumePoint extends Place {
   stops: boolean;
   /** It was cancelled while it was stuck. */
   undoes: boolean;
+}
+
+/** Where a function has failed, and why. */
+interface Failure extends Place {
+  error: string;
 }
 
 /** An exception that has left the function, and the number of steps by then. */
@@ -230,6 +236,8 @@ export class Journal {
   hasEnded = false;
   /** How many steps had started when a cancellation overtook the function's return. */
   undoneFrom: number | undefined;
+  /** Under rules 8: the failure for which undoing has begun, until a `retry`. */
+  undoneAt: Failure | undefined;
   /** Steps that need an operator, until their `repeat`. */
   readonly faulty = new Set<Entry>();
   /** Each is `skipped` and `child` of an `options` record, with a space between them. */
@@ -461,6 +469,7 @@ export class Journal {
     const options = JSON.parse(json) as Options;
     const { cancellation, record, text, rejection, step = 0, bug, resumed, timeReads } = options;
     this.undoneFrom ??= options.undoneFrom;
+    this.undoneAt ??= options.undoneAt;
     this.verdict = options.verdict ?? this.verdict;
     const faulty = this.steps[(options.faulty ?? options.unknown ?? 0) - 1];
     if (faulty) this.#addFaulty(faulty, options.unknown !== undefined);
@@ -535,6 +544,8 @@ export class Journal {
       entry.isReady = true;
     } else if (kind === "repeat") {
       if (entry.delivery) entry.delivery.isVoid = true;
+      // A `retry`, because no undo step has started.
+      if (entry.delivery && this.undoneAt?.steps === this.steps.length) this.undoneAt = undefined;
       // An uncertain effect may have run, whatever becomes of its repetition.
       entry.lastError = entry.outcome?.state === "uncertain" ? entry.outcome.text : "";
       entry.outcome = entry.delivery = entry.rejection = undefined;
