@@ -380,6 +380,34 @@ test("of several lost branches, those that the function does not use are undone"
   assert.deepEqual((await letters()).map((letter) => /effect charge/.test(letter)), [true]);
 });
 
+/** Each gives up a charge and a seat that is slow, and then goes on with the seat alone. */
+const ONLY_THE_SEAT: Record<string, [Body, Record<string, Fault>]> = {
+  "a Promise.all": [async (w) => {
+    const seat = step(w, "seat", "free");
+    await briefly(w, Promise.all([charge(w), seat]));
+    await seat;
+  }, {}],
+  "a Promise.all that has ended since": [async (w) => {
+    const seat = step(w, "seat", "free");
+    await briefly(w, Promise.all([charge(w), seat]));
+    await w.sleep(MINUTE_MS);
+    await seat;
+  }, {}],
+  "a branch": [async (w) => {
+    const payment = pay(w);
+    const seat = w.sleep(10_000).then(() => step(w, "seat", "free"));
+    await briefly(w, payment.then(() => seat));
+    await seat;
+  }, { charge: "slow" }],
+};
+for (const [name, [body, given]] of Object.entries(ONLY_THE_SEAT)) {
+  test(`a payment is undone if the function awaits only another part of ${name}`, async (t) => {
+    const { after, letters } = await start(t, body, { seat: "slow", ...given });
+    assert.deepEqual([await after(), done, await letters()],
+      ["completed", ["charge", "seat", "refund"], []]);
+  });
+}
+
 test("a run does not wait for a query that it has given up", async (t) => {
   const { after } = await start(t, async (w) => {
     w.send(Service, "s", "act", { text: "block" });
@@ -406,6 +434,18 @@ const KEEPING: Record<string, Body> = {
     const payment = pay(w);
     await briefly(w, payment.then(() => "paid"));
     await payment;
+  },
+  "its lost Promise.all is awaited later": async (w) => {
+    const all = Promise.all([charge(w)]);
+    await briefly(w, all);
+    await w.sleep(MINUTE_MS);
+    await all;
+  },
+  "its lost Promise.all has another handler, which is awaited later": async (w) => {
+    const all = Promise.all([charge(w)]);
+    const handled = all.then(ignore);
+    await briefly(w, all);
+    await handled;
   },
   "its error handler is awaited later": async (w) => {
     const payment = charge(w);
@@ -440,6 +480,11 @@ const REPORTED: Record<string, [(w: Context, wait: () => unknown) => unknown, Re
     (w, wait) => briefly(w, pay(w).then(() => void plain(w, "ship"))).then(wait),
     /had lost its race/, ["charge", "ship"],
   ],
+  "lets its lost branch wait twice": [async (w, wait) => {
+    const idle = wait();
+    await briefly(w, Promise.all([charge(w), w.sleep(MINUTE_MS)]).then(() => w.sleep(1000)));
+    await idle;
+  }, /had lost its race/, ["charge"]],
   "sets a flag for the function": [async (w, wait) => {
     let isPaid = false;
     await briefly(w, pay(w).then(() => (isPaid = true)));
@@ -605,12 +650,27 @@ test("an error handler that tells the function of a cancellation undoes the run"
   assert.deepEqual([await after(), done], [CANCELLED, ["charge", "refund"]]);
 });
 
+test("a background error handler that changes only the result undoes no shipment", async (t) => {
+  const { run, after } = await start(t, async (w) => {
+    let isMailed = true;
+    await charge(w);
+    void plain(w, "mail").catch(() => (isMailed = false));
+    await w.shielded(() => w.sleep(MINUTE_MS).then(() => plain(w, "ship")));
+    return { isMailed };
+  }, { mail: "down" });
+  await run.cancel();
+  assert.deepEqual([await after(), done], ["completed", ["charge", "ship"]]);
+});
+
 test("a random number in a background error handler does not undo the run", async (t) => {
   const { run, after } = await start(t, async (w) => {
     await charge(w);
     void mail(w).catch(() => w.sleep(w.random() * 1000)).catch(ignore);
-    await w.shielded(() => w.sleep(MINUTE_MS).then(() => plain(w, "ship")));
-    return w.random();
+    await w.shielded(async () => {
+      await w.sleep(MINUTE_MS);
+      await w.sleep(w.random() * 1000);
+      await plain(w, "ship");
+    });
   }, { mail: "down" });
   await run.cancel();
   assert.deepEqual([await after(), done], ["completed", ["charge", "ship"]]);

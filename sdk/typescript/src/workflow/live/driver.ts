@@ -75,17 +75,17 @@ function stoppingLosers(name: "race" | "any"): Combinator {
 function joining(name: "all" | "allSettled"): Combinator {
   return function (values) {
     if (!driver.current?.hasRules8) return native[name].call(this, values);
+    const { races } = driver.current;
     const group: Group = { stops: [], arrived: [] };
     function* members(): Iterable<unknown> {
       for (const value of values) yield value instanceof Contender ? value.contend(group) : value;
     }
     const joined = native[name].call(this, members());
-    return group.stops.length + group.arrived.length === 0 ? joined : joined.then((results) => {
+    if (group.stops.length + group.arrived.length === 0) return joined;
+    return races.thenIfReceived(joined, () => {
       for (const step of group.arrived) step.isRead = true;
-      return results;
-    }, (error: unknown) => {
+    }, () => {
       for (const stop of group.stops) stop();
-      throw error;
     });
   };
 }

@@ -14,6 +14,8 @@ export interface Entrant {
   hasValue: boolean;
   /** It has ended during a race, or something other than a race has awaited it. */
   isSeen: boolean;
+  /** It is known that nothing had awaited it before its first race. */
+  readonly isNew: boolean;
 }
 
 type NoteEnd = (loser: Entrant, error: unknown) => void;
@@ -24,6 +26,8 @@ export class Races {
   readonly #byPromise = new Map<unknown, Entrant>();
   /** In the order in which their races ended. Some have since settled, or entered another race. */
   readonly #losers: Entrant[] = [];
+  /** Those of `thenIfReceived` that nothing has awaited. */
+  readonly #unawaited = new WeakSet<object>();
   readonly #countSteps: () => number;
   readonly #noteEnd: NoteEnd;
   #entrants = 0;
@@ -47,7 +51,7 @@ export class Races {
 
   /** Delays any value equally, so the winner stays the same. `stops` run after the race. */
   enter(value: unknown, stops: (() => void)[]): Promise<unknown> {
-    const entrant = this.#byPromise.get(value) ?? this.#add(Promise.resolve(value));
+    const entrant = this.#byPromise.get(value) ?? this.#add(value);
     entrant.openRaces++;
     stops.push(() => {
       entrant.openRaces--;
@@ -55,6 +59,25 @@ export class Races {
       if (this.#isLoser(entrant)) this.#losers.push(entrant);
     });
     return entrant.proxy;
+  }
+
+  /** Like `then`, but a promise that has only lost races delays `receive` until it is awaited. */
+  thenIfReceived<T>(source: Promise<T>, receive: () => void, fail: () => void): Promise<T> {
+    const promise: Promise<T> = source.then((value) => {
+      const entrant = this.#byPromise.get(promise);
+      if (entrant?.isNew && entrant.openRaces === 0 && !entrant.isSeen) {
+        watchHandlers(promise, receive);
+      } else {
+        receive();
+      }
+      return value;
+    }, (error: unknown) => {
+      fail();
+      throw error;
+    });
+    this.#unawaited.add(promise);
+    watchHandlers(promise, () => this.#unawaited.delete(promise));
+    return promise;
   }
 
   among(awaiters: Frame[]): Entrant[] {
@@ -65,7 +88,9 @@ export class Races {
     return openRaces === 0 && this.#byPromise.has(promise);
   }
 
-  #add(promise: Promise<unknown>): Entrant {
+  #add(given: unknown): Entrant {
+    const isNew = this.#unawaited.has(given as object);
+    const promise = Promise.resolve(given);
     const name = `race entrant ${++this.#entrants}`;
     const follow = async (): Promise<unknown> => {
       let value: unknown;
@@ -84,8 +109,9 @@ export class Races {
       }
     };
     Object.defineProperty(follow, "name", { value: name });
-    const entrant: Entrant =
-      { promise, proxy: follow(), openRaces: 0, stepsAtLoss: 0, hasValue: false, isSeen: false };
+    const entrant: Entrant = {
+      promise, proxy: follow(), openRaces: 0, stepsAtLoss: 0, hasValue: false, isSeen: false, isNew,
+    };
     watchHandlers(promise, () => (entrant.isSeen = true));
     this.#byName.set(name, entrant);
     this.#byPromise.set(promise, entrant);

@@ -39,6 +39,26 @@ function isFinal(step: LiveStep): boolean {
   return step.isWork && mayNeedUndo(step) && !step.hasUndo && !step.entry?.outcome?.held;
 }
 
+/** Groups the steps that have the same key, with those that have started in reaction to them. */
+function lateWork(steps: readonly LiveStep[], keyOf: (step: LiveStep) => unknown): LateWork[] {
+  const byKey = new Map<unknown, LateWork>();
+  const byStep = new Map<unknown, LateWork>();
+  for (const step of steps) {
+    const key = keyOf(step);
+    let work = byStep.get(step.cause);
+    if (work) {
+      work.isFinal ||= isFinal(step);
+    } else if (key) {
+      work = byKey.get(key) ?? { steps: [], isFinal: false, hasGap: false };
+      byKey.set(key, work);
+      work.hasGap ||= numberOf(step) > (work.steps[0]?.stepsAtDelivery ?? Infinity);
+    }
+    work?.steps.push(step);
+    if (work) byStep.set(step, work);
+  }
+  return [...byKey.values()];
+}
+
 /** Yields after it has begun a slice. */
 function* rehearse(execution: Execution, late: readonly LateWork[]): Generator<void, Execution> {
   const results = new Set(late.flatMap(({ steps }) => steps.map(numberOf)));
@@ -73,6 +93,8 @@ export class Unseen {
   readonly #cancellations = new Set<unknown>();
   /** The steps whose results have gone to a branch after it had lost. */
   readonly #late = new Map<LiveStep, Entrant>();
+  /** The first such step of each loser. */
+  readonly #firstLate = new Map<Entrant, LiveStep>();
 
   get hasLateResults(): boolean {
     return this.#late.size > 0;
@@ -96,7 +118,11 @@ export class Unseen {
   }
 
   noteLateResult(step: LiveStep, loser: Entrant): void {
-    if (step.isWork && !this.#late.has(step)) this.#late.set(step, loser);
+    const first = this.#firstLate.get(loser);
+    // A sleep or signal matters only if it shows that the branch has gone on.
+    if (!step.isWork && !(first && numberOf(step) > first.stepsAtDelivery)) return;
+    if (!first) this.#firstLate.set(loser, step);
+    if (!this.#late.has(step)) this.#late.set(step, loser);
   }
 
   noteWait(step: LiveStep): void {
@@ -110,27 +136,37 @@ export class Unseen {
       other?.kind === ending.kind && other.text === ending.text;
     if (this.#cancellations.size > 0) {
       const replica = yield* rehearse(execution, []);
-      if (!endsAlike(replica) || replica.cancellations > 0) return { after, isCancelled: true };
+      // With the same steps, no work was lost, even if the result differs.
+      const isCancelled = replica.ending?.kind !== ending.kind || replica.cancellations > 0;
+      if (isCancelled) return { after, isCancelled };
     }
-    const all = this.#lateWork(execution.steps);
+    const all = lateWork(execution.steps, (step) => this.isLate(step) && this.#late.get(step));
     const open = new Set(all);
+    /** Of the losers for which the function has waited by another way. */
+    const shared = new Set<LiveStep>();
     let unused: LateWork[] = [];
     let givenUp: number[] = [];
+    function* tryWithout(batch: LateWork[]): Generator<void, "unused" | "stalled" | "used"> {
+      const replica = yield* rehearse(execution, [...unused, ...batch]);
+      if (replica.hasStalled) return "stalled";
+      if (!endsAlike(replica) || batch.some((one) => one.isFinal)) return "used";
+      if (mayHaveCaptured(execution, replica, batch)) return "used";
+      unused = [...unused, ...batch];
+      // Such as the earlier members of a `Promise.all` that a late result has completed.
+      givenUp = replica.steps.filter(isGivenUp).map(numberOf);
+      return "unused";
+    }
     const singles = all.slice(0, SINGLE_REHEARSALS_MAX).map((one) => [one]);
     for (const batch of [all.filter((one) => !one.isFinal), ...singles]) {
       if (!batch.some((one) => open.has(one))) continue;
-      const replica = yield* rehearse(execution, [...unused, ...batch]);
-      const isUnused = endsAlike(replica) && !batch.some((one) => one.isFinal) &&
-        !mayHaveCaptured(execution, replica, batch);
-      if (isUnused) {
-        unused = [...unused, ...batch];
-        // Such as the earlier members of a `Promise.all` that a late result has completed.
-        givenUp = replica.steps.filter(isGivenUp).map(numberOf);
-      } else if (batch.length > 1 || batch[0]?.hasGap || !replica.hasStalled) {
-        continue; // Otherwise the function has waited for this result by another way.
-      }
-      for (const one of batch) open.delete(one);
+      const found = yield* tryWithout(batch);
+      const isShared = found === "stalled" && batch.length === 1 && !batch[0]?.hasGap;
+      if (isShared) batch[0]?.steps.forEach((step) => shared.add(step));
+      if (isShared || found === "unused") batch.forEach((one) => open.delete(one));
     }
+    // The function may have needed only some of those results.
+    const parts = lateWork([...shared], (step) => step).filter((one) => !one.isFinal);
+    for (const part of parts.slice(0, SINGLE_REHEARSALS_MAX)) yield* tryWithout([part]);
     const stepsOf = (late: Iterable<LateWork>): LiveStep[] =>
       [...late].flatMap(({ steps }) => steps).filter(({ isWork }) => isWork);
     return {
@@ -138,25 +174,5 @@ export class Unseen {
       givenUp: [...new Set([...givenUp, ...stepsOf(unused).map(numberOf)])],
       kept: stepsOf(open).filter(({ isRead, hasWon }) => isRead || hasWon).map(numberOf),
     };
-  }
-
-  /** Of the losers that were not awaited again. */
-  #lateWork(steps: readonly LiveStep[]): LateWork[] {
-    const byLoser = new Map<Entrant, LateWork>();
-    const byStep = new Map<unknown, LateWork>();
-    for (const step of steps) {
-      const loser = this.#late.get(step);
-      let work = byStep.get(step.cause);
-      if (work) {
-        work.isFinal ||= isFinal(step);
-      } else if (loser && !loser.isSeen) {
-        work = byLoser.get(loser) ?? { steps: [], isFinal: false, hasGap: false };
-        byLoser.set(loser, work);
-        work.hasGap ||= numberOf(step) > (work.steps[0]?.stepsAtDelivery ?? Infinity);
-      }
-      work?.steps.push(step);
-      if (work) byStep.set(step, work);
-    }
-    return [...byLoser.values()];
   }
 }
