@@ -14,6 +14,7 @@ import troupe
 from troupe._errors import leaves
 from troupe._workflow.live.function import Function
 from troupe._workflow.live.journal import Journal
+from troupe._workflow.live.loop import Task
 
 # How many seconds each effect takes. Any other takes none.
 SECONDS = {"a": 10, "b": 30, "early_no": 5, "late_no": 20, "ship": 50}
@@ -228,8 +229,30 @@ def test_only_the_steps_that_the_function_has_waited_for_in_vain_are_undone(wait
     assert outcome(order) == ("restarted" if ending == "restarts" else "completed", undone)
 
 
+def test_a_chain_of_tasks_is_visited_once_to_find_those_that_were_given_up(monkeypatch):
+    async def order(w):
+        async def link(before):
+            await before
+            await w.step("link", nothing).undo(nothing)
+
+        task = asyncio.sleep(0)
+        for _ in range(500):
+            task = create_task(link(task))
+        await task
+
+    visits = []
+    monkeypatch.setattr(Task, "done", lambda task: visits.append(1) or asyncio.Task.done(task))
+    assert play(order, None, replays=False)[0]["phase"] == "completed"
+    assert 500 <= len(visits) < 5000
+
+
 async def in_a_logged_task(w, work):
     create_task(own(work)).add_done_callback(lambda task: task.exception())
+
+
+async def caught(work):
+    with outcomes_suppressed():
+        await work
 
 
 async def shared_with_a_task(w, work):
@@ -244,7 +267,10 @@ async def shared_with_a_task(w, work):
          lambda w, nap: in_the_background(w, gather(nap, return_exceptions=True)), ""),
     case("asyncio.sleep in a task", lambda w, _: in_the_background(w, asyncio.sleep(60)), ""),
     case("wait that has ended", lambda w, nap: wait([create_task(own(nap))], timeout=1), ""),
-    case("callback that reads", in_a_logged_task, "a"),
+    case("callback that reads", in_a_logged_task, ""),
+    case("task that catches", lambda w, nap: in_the_background(w, caught(nap)), ""),
+    case("awaited task that catches", lambda w, nap: gather(own(gather(caught(nap)))), "a"),
+    case("member that catches", lambda w, nap: in_a_group(caught(nap)), "a", since(3, 11)),
     case("await", lambda w, nap: nap, "a"),
     case("asyncio.sleep", lambda w, _: asyncio.sleep(60), "a"),
     case("within", lambda w, nap: gather(nap.within(HOUR)), "a"),
@@ -265,6 +291,16 @@ def test_a_cancellation_undoes_a_run_only_if_it_has_reached_the_function(waits, 
             await w.step("ship", nothing)
 
     assert outcome(order, cancel_at=20) == ("failed" if undone else "completed", undone)
+
+
+def test_a_cancellation_that_a_background_task_catches_undoes_a_run_without_a_shield():
+    async def order(w):
+        await w.step("a", nothing).undo(nothing)
+        ended = asyncio.Event()
+        create_task(caught(w.sleep(HOUR))).add_done_callback(lambda _: ended.set())
+        await ended.wait()
+
+    assert outcome(order, cancel_at=20) == ("failed", "a")
 
 
 @pytest.mark.parametrize("start, is_lost", [

@@ -78,6 +78,29 @@ def test_a_handler_s_exception_makes_the_run_stuck_whatever_it_catches_or_starts
         ("completed", "take") if remedy == "resume" else ("failed", "refund"))
 
 
+def test_one_resume_repeats_the_trouble_that_has_arrived_while_the_run_was_stuck(shop):
+    async def order(w):
+        calls = [w.call(shop.clock, key, shop.clock.ring, "take") for key in "ab"]
+        for call in calls:
+            await call
+
+    shop.down.add("take")
+    shop.start(order=order)
+    assert (shop.end()[0], len(shop.run("order").status().waiting_for)) == ("stuck", 2)
+    shop.down.clear()
+    shop.run("order").resume()
+    assert (shop.end()[0], shop.done) == ("completed", ["take", "take"])
+
+
+def test_trouble_whose_wait_has_raised_the_cancellation_is_no_dead_letter(shop):
+    shop.down.add("take")
+    shop.start(order=lambda w: w.call(shop.clock, "c", shop.clock.ring, "take"))
+    assert shop.end()[0] == "stuck"
+    of_receiver = letters(shop)
+    shop.run("order").cancel()
+    assert (shop.end()[:2], letters(shop)) == (UNDONE[:2], of_receiver)
+
+
 @pytest.mark.parametrize("route", ["terminate-runs", "delete-runs"])
 def test_a_parent_never_refunds_after_an_operator_has_ended_its_child(shop, route):
     async def order(w):
@@ -316,6 +339,23 @@ def test_a_payment_that_only_a_given_up_task_has_received_is_a_dead_letter(shop,
     assert ["is not undone" in each for each in letters(shop)] == [True] * (later == "nothing")
 
 
+@pytest.mark.parametrize("join", [
+    lambda task: asyncio.gather(task, return_exceptions=True), lambda task: asyncio.wait([task])])
+def test_waiting_for_a_cancelled_task_to_end_does_not_hide_its_payment(shop, join):
+    async def order(w):
+        async def check_out():
+            await shop.pay(w)
+            await w.signal(Say)
+
+        await asyncio.wait([task := asyncio.create_task(check_out())], timeout=10)
+        task.cancel()
+        await join(task)
+
+    shop.start(order=order)
+    assert (shop.end()[0], shop.done) == ("completed", ["charge"])
+    assert ["is not undone" in each for each in letters(shop)] == [True]
+
+
 def test_an_undone_run_reports_a_completed_step_that_it_has_neither_received_nor_undone(shop):
     async def order(w):
         async def check():
@@ -381,6 +421,23 @@ def test_a_shield_to_the_end_holds_although_the_cancellation_stops_a_mail(shop, 
     assert letters(shop)
 
 
+def test_a_background_task_that_catches_the_cancellation_refunds_no_shielded_shipment(shop):
+    async def order(w):
+        async def remind():
+            with contextlib.suppress(Exception):
+                await w.sleep(DAY)
+
+        await shop.pay(w)
+        asyncio.create_task(remind())
+        with w.shielded():
+            await slowly(shop, w, "ship")
+
+    shop.start(order=order)
+    shop.run("order").cancel()
+    assert (shop.end(after=DAY)[0], shop.done) == ("completed", ["charge", "ship"])
+    assert ["has caught the run's cancellation" in each for each in letters(shop)] == [True]
+
+
 def test_a_run_that_is_stuck_in_a_shield_is_not_undone_and_completes_once_it_is_resumed(shop):
     async def order(w):
         await shop.pay(w)
@@ -420,6 +477,73 @@ def test_a_run_that_enters_a_shield_after_it_was_stuck_and_cancelled_is_not_undo
     shop.sim.advance(DAY)
     shop.down.clear()
     shop.run("order").resume()
+    assert (shop.end()[0], shop.done) == ("completed", ["charge", "ship"])
+
+
+async def go_on(shop, w, then):
+    """As changed code does, where the function has failed before."""
+    with w.shielded():
+        if then == "ships":
+            await w.step("ship", shop.note, "ship")
+        elif then == "restarts":
+            w.restart(2)
+
+
+@pytest.mark.parametrize("then", ["returns", "restarts", "ships"])
+def test_a_stuck_run_that_is_cancelled_goes_on_undoing_although_its_bug_is_fixed(shop, then):
+    async def order(w):
+        await shop.pay(w)
+        if not is_fixed:
+            raise KeyError("a bug")
+        await go_on(shop, w, then)
+
+    is_fixed = False
+    shop.declined.add("refund")
+    shop.start(order=order)
+    shop.run("order").cancel()
+    assert shop.end()[:2] == ("stuck", "step 3 (effect undo charge) has not succeeded: declined")
+    is_fixed = True
+    shop.declined.clear()
+    shop.run("order").resume()
+    assert (shop.end(), shop.done) == (UNDONE, ["charge", "refund"])
+
+
+@pytest.mark.parametrize("then", ["returns", "restarts", "ships", "waits"])
+@pytest.mark.parametrize("error", [KeyError, troupe.StepFailed])
+def test_fixed_code_gets_no_further_while_the_undoing_waits_for_a_call(shop, error, then):
+    async def order(w):
+        await w.detached_child(shop.job, "bank")
+        await w.sleep(10 * MINUTE)
+        approval = w.signal(Say)
+        w.workflow(shop.job, "bank").signal(Say()).undo(shop.note, "refund")
+        if not is_fixed:
+            raise error("no")
+        await (approval if then == "waits" else go_on(shop, w, then))
+
+    is_fixed = False
+    shop.start(order=order, bank=lambda w: w.signal(Say))
+    shop.operate("pause-actor", "key=bank")
+    assert shop.end(after=DAY)[0] == ("stuck" if error is KeyError else "running")
+    if error is KeyError:
+        shop.run("order").cancel()
+        assert shop.end()[0] == "running"
+    is_fixed = True
+    shop.sim.kill_worker()
+    shop.operate("resume-actor", "key=bank")
+    assert shop.end() == (UNDONE if error is KeyError else ("failed", "no", True))
+    assert shop.done == ["refund"]
+
+
+def test_retry_continues_a_failed_run_that_had_nothing_to_undo(shop):
+    async def order(w):
+        await shop.pay(w)
+        await w.step("ship", shop.note, "ship")
+
+    shop.declined.add("charge")
+    shop.start(order=order)
+    assert shop.end() == ("failed", "declined", False)
+    shop.declined.clear()
+    shop.operate("retry-runs")
     assert (shop.end()[0], shop.done) == ("completed", ["charge", "ship"])
 
 

@@ -50,7 +50,7 @@ from .arrivals import Arrivals
 from .endings import DEADLINE_ADVICE, Endings
 from .executions import Execution, Plan, key_of, variables_for_attempts
 from .given_up import GivenUp
-from .journal import Entry, Journal, Record, is_deadline, label, only_waits
+from .journal import Entry, Journal, Record, UndoPoint, is_deadline, label, only_waits
 from .loop import ONLY_STEPS, Ended, Future, RunLoop, Task, is_shielded
 from .receipts import WON, Receipts
 from .records import check_of_arguments
@@ -109,6 +109,8 @@ class Function:
         self._is_in_shield = False  # Its last step is shielded.
         self._has_cut_child = False  # It has read a child that was pending at the cancellation.
         self._is_restart_shielded = False
+        self._has_shield_held = False  # A shielded step has ended since the cancellation.
+        self._is_cancellation_caught = False  # By any task, before the function's end.
         self.failures = repairs.Failures()
         self._repair: Record = {}  # Further members of a stuck or failed `end`.
         self._deliveries = 0
@@ -248,6 +250,7 @@ class Function:
 
     def _wake(self, step: LiveStep[Any], is_peek: bool = False) -> None:
         step._order = step._order or next(self._orders)
+        self._has_shield_held |= self._is_cancelled and step._is_shielded
         if not is_peek:
             step._is_delivered, step._entry.step = True, None
             step._steps_at_delivery = self._steps
@@ -274,6 +277,8 @@ class Function:
         if self._is_cancelled and all(not step._is_shielded and is_deadline(step._entry.record)
                                       for step in self._arrivals.watched):
             loop.is_open = False  # It waits for a lock or queue, where no error can reach it.
+        if self._is_where_undoing_began(is_waiting=True):
+            self._undo_instead()
         # A bug in a task group cancels the other tasks, but a repair still needs their steps.
         while self._cancelling and not self.is_stuck:
             self._cancel_attempts(self._cancelling.pop(0))
@@ -319,6 +324,7 @@ class Function:
     # The end.
 
     async def _main(self) -> None:
+        cast(Task, asyncio.current_task()).is_function = True
         try:
             params = self.workflow._start.params
             given: Any = self._journal.options.get("input", self._journal.start["input"])
@@ -357,7 +363,7 @@ class Function:
                     break
                 await asyncio.sleep(0)  # A task that was just created runs until it waits.
             self._is_ending = True
-            self.receipts.settle()
+            self._settle()
             is_interrupted = self._has_received_cancellation()
             cast(Task, asyncio.current_task()).become_relay()  # The user's code has left it.
             while len(self._loop.tasks) > 1:
@@ -372,7 +378,9 @@ class Function:
                 self._has_raised_cancelled = is_interrupted
             # Only under the rule "stop" may a function answer its cancellation with a result.
             is_cut = self._journal.is_strict if self._has_raised_cancelled else self._must_undo
-            if is_cut and phase != "failed":
+            if undone_at := self._journal.undone_at:
+                end, phase = records.failure(undone_at.error), "failed"
+            elif is_cut and phase != "failed":
                 end, phase = records.failure(CANCELLED), "failed"
             if self._is_open():
                 end = await self._undo(
@@ -393,10 +401,27 @@ class Function:
             self._is_undoing |= bool(undos)
             if not self.has_rules_8:
                 return await undo.after_earlier_failure(self, undos, end, self._journal.is_strict)
+            steps = self._steps
+            if has_failed and undos and not self._journal.undone_at:
+                self._journal.set_undone_at(UndoPoint(self._deliveries, steps, end["error"]))
             end = await undo.after_failure(self, undos, end)
+            if self._journal.undone_at and self._steps == steps:  # `retry` may continue it.
+                self._journal.set_undone_at(None)
             if end.get("undone"):
                 self._given_up.note_undone()
             return end
+
+    def _is_where_undoing_began(self, is_waiting: bool) -> bool:
+        """Changed code may get further than the function that has failed, and ship before the
+        refund. A function that only waits still gets the deliveries that it had."""
+        point = self._journal.undone_at
+        return (point is not None and not self._is_undoing and self._steps == point.steps
+                and (not is_waiting or self._deliveries >= point.deliveries))
+
+    def _undo_instead(self) -> None:
+        self._loop.is_open = False  # `_run` goes on as for any function that does not stop.
+        self._repair.clear()
+        self._unread.clear()
 
     async def _clean_up(self) -> list[undo.Undo] | None:
         """Returns what remains to be undone if a cancellation overtakes the run's end."""
@@ -425,8 +450,13 @@ class Function:
             for record in records.giving_up(children):
                 self._journal.write(record)
 
+    def _settle(self) -> None:
+        self.receipts.settle()
+        self._is_cancellation_caught = self.receipts.has_cancellation(counts_background=True)
+
     def _has_received_cancellation(self) -> bool:
-        return self._is_cancelled and self.receipts.has_cancellation
+        """A background task that logs its errors must not refund what a shield has shipped."""
+        return self._is_cancelled and self.receipts.has_cancellation(not self._has_shield_held)
 
     def _is_exposed(self) -> bool:
         """Whether a cancellation undoes the function, which has returned or restarted."""
@@ -509,10 +539,12 @@ class Function:
             if self._is_open():
                 self._restart = records.checked({"kind": "restart", "input": given})
                 self._is_restart_shielded = is_shielded.get()
-                self.receipts.settle()
+                if isinstance(task := asyncio.current_task(), Task):
+                    task.is_function = True
+                self._settle()
                 self._loop.is_open = False  # `_run` goes on with the cleanup steps.
                 may_be_undone = self._journal.is_cancel_requested and self._is_exposed()
-                if not (may_be_undone or self._given_up.steps()
+                if not (may_be_undone or self._journal.undone_at or self._given_up.steps()
                         or any(each.runs_after_success for each in self._undos)):
                     self._decide(self._restart)
         raise Ended
@@ -530,8 +562,8 @@ class Function:
                 if any(each.has_own_work for each in self._undos):
                     end["has_undo"] = True
                 if self.has_rules_8:
-                    self._given_up.note_kept(each.step for each in self._undos
-                                             if not each.runs_after_success)
+                    kept = [each.step for each in self._undos if not each.runs_after_success]
+                    self._given_up.note_kept(kept, self._is_cancellation_caught)
                     if self._has_refused:
                         end["refused"] = True
                 elif end["kind"] == "end" and any(each.step._reports("left_work")
@@ -551,9 +583,7 @@ class Function:
 
     def _stick(self, problem: str) -> None:
         if self.end is None and self._is_undone_instead():
-            self._loop.is_open = False  # `_run` goes on as for any function that does not stop.
-            self._repair.clear()
-            self._unread.clear()
+            self._undo_instead()
             return
         can_undo = self._stops or self._repair.get("can_undo", False)
         self._repair["can_undo"] = can_undo and not self._is_undoing
@@ -860,6 +890,9 @@ class Function:
             step._order = next(self._orders)
             self._has_refused |= is_running and not (self.has_rules_8 and only_waits(record))
             return step
+        if self._is_where_undoing_began(is_waiting=False):
+            self._undo_instead()
+            raise Ended
         journal = self._journal
         number = record["step"] = self._steps + 1
         if isinstance(error := sys.exc_info()[1], Exception):

@@ -15,7 +15,7 @@ class GivenUp:
         self._cancelled: list[LiveStep[Any]] = []  # Until they have ended, and been reported.
         self._doubtful: list[LiveStep[Any]] = []  # They count if their outcome is unknown.
         self._readers: dict[LiveStep[Any], set[Any]] = {}  # The tasks, if a step can be undone.
-        self._stranded: list[LiveStep[Any]] = []
+        self._stranded: dict[LiveStep[Any], str] = {}  # With the reason to doubt that it may stay.
 
     def note_start(self, step: LiveStep[Any]) -> None:
         self._unreceived[step] = None
@@ -58,11 +58,18 @@ class GivenUp:
         self._doubtful += steps
         return steps
 
-    def note_kept(self, steps: Iterable[LiveStep[Any]]) -> None:
+    def note_kept(self, steps: Iterable[LiveStep[Any]], is_cancellation_caught: bool) -> None:
         """The run has ended without undoing these. A task that the function has given up on may
-        have acted on one, so only an operator can tell whether it must be undone."""
-        self._stranded = [step for step in dict.fromkeys(steps) if step._state == "completed"
-                          and all(map(is_abandoned, self._readers.get(step, [None])))]
+        have acted on one, and a task that has caught the cancellation may have told the function.
+        So only an operator can tell whether they must be undone."""
+        known: dict[Any, bool] = {}
+        for step in steps:
+            if step._state != "completed" or step not in self._readers:
+                continue
+            if all(is_abandoned(task, known) for task in self._readers[step]):
+                self._stranded[step] = "only a task that was given up has its result"
+            elif is_cancellation_caught:
+                self._stranded[step] = "a background task has caught the run's cancellation"
 
     def note_undone(self) -> None:
         """The run has undone its steps, although one without an undo step may have run."""
@@ -78,9 +85,9 @@ class GivenUp:
             if (step._is_unwanted and step._state == "completed"
                     and not (step._undos or step._reports("held"))):
                 yield step, f"{step} was cancelled but has completed, and has no undo step"
-        stranded, self._stranded = self._stranded, []
-        for step in stranded:
-            yield step, f"{step} is not undone, but only a task that was given up has its result"
+        stranded, self._stranded = self._stranded, {}
+        for step, reason in stranded.items():
+            yield step, f"{step} is not undone, but {reason}"
         for step in doubtful:
             if step._is_delivered and step._state == "uncertain" and not step._undos:
                 yield step, f"{step} may have taken effect, and has no undo step"

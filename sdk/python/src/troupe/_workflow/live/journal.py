@@ -24,6 +24,14 @@ class ResumePoint(NamedTuple):
     undoes: bool  # It was cancelled while it was stuck.
 
 
+class UndoPoint(NamedTuple):
+    """The place at which the undoing of a failed function began, under rules 8."""
+
+    deliveries: int
+    steps: int
+    error: str
+
+
 class Entry:
     """The facts about one step."""
 
@@ -123,6 +131,7 @@ class Journal:
         # The undo steps that children have made needless: the steps so far, and the child's.
         self.skipped: set[tuple[int, int]] = set()
         self.resume_points: list[ResumePoint] = []
+        self.undone_at: UndoPoint | None = None
         self.last_resume: Record | None = None  # Until a function has continued after it.
         self.time_reads = 0  # Of a stuck function, since its last step or delivery.
         self.reported: set[int] = set()  # Cancelled steps that have become dead letters.
@@ -231,6 +240,8 @@ class Journal:
         elif "resumed" in options:
             self.resume_points.append(ResumePoint(*options["resumed"]))
             self.last_resume = None
+        elif "undone_at" in options:
+            self.undone_at = options["undone_at"] and UndoPoint(*options["undone_at"])
         elif "reported" in options:
             self.reported.add(options["reported"])
         elif "faulty" in options or "unknown" in options:
@@ -252,6 +263,10 @@ class Journal:
     def set_options(self, **options: Any) -> None:
         self._note_options(options)
         self.write({"kind": "options", "text": to_json(options).decode()})
+
+    def set_undone_at(self, point: UndoPoint | None) -> None:
+        if not self.has_ended:
+            self.set_options(undone_at=point and list(point))
 
     def record_resume(self, has_stop_rule: bool) -> None:
         """Before a replay. A journal that went on without this record replays as it always has."""

@@ -54,6 +54,7 @@ class Observed(asyncio.Future[Any]):
     is_wanted = False  # The function has waited for it.
     passes_cancellation: bool | None = None  # None until the function has received it.
     receiver: Any = None  # The first task that has.
+    is_function = False  # It is the function's first task, or the one that restarts it.
 
     def become_relay(self, sources: Iterable[Any] = ()) -> None:
         self.sources, self.reads = list(sources), []
@@ -62,8 +63,9 @@ class Observed(asyncio.Future[Any]):
         """A relay that raises passes on only that error, and drops the values that it had."""
         if self.cancelled():
             return ()
-        reads = (self.reads if self.reads is not None
-                 else [(each, each._exception) for each in self.sources if each.done()])
+        reads = self.reads if self.reads is not None else [
+            (each, each._exception) for each in self.sources
+            if each.done() and not each.cancelled()]
         return [each for each in reads if self._exception in (None, each[1])]
 
     def __await__(self) -> Generator[Any, None, Any]:
@@ -83,7 +85,7 @@ class Observed(asyncio.Future[Any]):
         super().add_done_callback(callback, **options)
 
     def done(self) -> bool:
-        if (is_done := super().done()) and is_returned_by_wait():
+        if (is_done := super().done()) and is_returned_by_wait() and not self.cancelled():
             self._loop.receipts.note_read(self, self._exception)
         return is_done
 
@@ -106,15 +108,17 @@ class Observed(asyncio.Future[Any]):
             self._loop.receipts.note_read(self, self._exception)
 
 
-def is_abandoned(task: Any) -> bool:
-    """Whether the function has waited in vain for this task, or for the one that has read it."""
-    seen = set()
-    while isinstance(task, Observed) and task.done() and task not in seen:
-        if task.passes_cancellation is None:
-            return task.is_wanted
-        seen.add(task)
-        task = task.receiver
-    return False
+def is_abandoned(task: Any, known: dict[Any, bool]) -> bool:
+    """Whether the function has waited in vain for this task, or for the one that has read it.
+    `known` keeps the results, because thousands of tasks may each have read the one before."""
+    chain = []
+    while isinstance(task, Observed) and task.done() and task not in known:
+        chain.append(task)
+        known[task] = task.is_wanted and task.passes_cancellation is None
+        if task.passes_cancellation is not None:
+            task = task.receiver
+    known.update(dict.fromkeys(chain, result := known.get(task, False)))
+    return result
 
 
 class _Gathering(Observed, _GatheringFuture):  # type: ignore[misc]
@@ -134,11 +138,18 @@ class Receipts:
         self._members: list[tuple[Any, Any, Observed]] = []  # With their task group and its owner.
         self._cancelled: dict[Any, None] = {}  # The tasks that got RunCancelled; None: a callback.
 
-    @property
-    def has_cancellation(self) -> bool:
-        """A task that has died of it has only left it to whatever reads that task."""
-        return any(task is None or not _is_cancellation(task._exception)
-                   for task in self._cancelled)
+    def has_cancellation(self, counts_background: bool) -> bool:
+        """A task that has died of it has only left it to whatever reads that task. A callback is
+        in the background, and so is a task whose outcome has not reached the function."""
+        seen = set()
+        for task in self._cancelled:
+            if task is None or not _is_cancellation(task._exception):
+                while task is not None and not task.is_function and task not in seen:
+                    seen.add(task)
+                    task = task.receiver
+                if counts_background or task is not None and task.is_function:
+                    return True
+        return False
 
     def note_wait(self, source: Any) -> None:
         if self._is_running():
