@@ -181,6 +181,16 @@ def test_an_undo_step_on_a_child_is_an_error_that_the_function_cannot_catch(shop
     assert phase == "stuck" and "a child undoes itself" in error and "test_rules.py" in error
 
 
+def test_an_undo_step_on_a_child_that_a_cancellation_has_refused_is_ignored(shop):
+    async def order(w):
+        await slowly(shop, w, "charge").undo(shop.note, "refund")
+        await w.child(shop.job, "parcel").undo(shop.note, "recall")
+
+    shop.start(order=order)
+    shop.run("order").cancel()
+    assert (shop.end(), shop.done) == (UNDONE, ["charge", "refund"])
+
+
 # Rule 4.
 
 

@@ -74,7 +74,8 @@ def prepare(function: Owner, step: LiveStep[Any], request: UndoRequest) -> Undo:
     undone, index = step._entry.record, step._undos
     if undone["do"] not in ("effect", "call", "child"):
         raise TypeError("only the steps of w.step, w.call and w.child can have an undo step")
-    if function.has_rules_8 and (undone["do"], kind) == ("child", "undo"):
+    has_started = step._entry.number > 0  # A cancellation may have refused it.
+    if function.has_rules_8 and has_started and (undone["do"], kind) == ("child", "undo"):
         function.end_stuck("a child undoes itself; move this undo step into the child")
     if isinstance(action, type) and hasattr(action, "__troupe_type__"):
         command = Command.of("call", function.workflow._app, action, *args, **kwargs)
