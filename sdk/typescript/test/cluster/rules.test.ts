@@ -151,6 +151,15 @@ for (const [name, trouble] of Object.entries(TROUBLES)) {
   });
 }
 
+test("an undo step on a child that a cancellation has refused is ignored", async (t) => {
+  const { run, after } = await start(t, async (w) => {
+    await charge(w);
+    await w.child(Job, "plain", {}).undo(act, "apology");
+  }, { charge: "slow" });
+  await run.cancel();
+  assert.deepEqual([await after(), done], [CANCELLED, ["charge", "refund"]]);
+});
+
 test("a cancellation does not undo a run that is stuck in a shield", async (t) => {
   const { run, after } = await start(t, async (w) => {
     await charge(w);
@@ -635,6 +644,89 @@ for (const [name, [begin, outcome]] of Object.entries(BESIDE_A_SHIELD)) {
     faults.clear();
     assert.deepEqual([await after(), done],
       [outcome, ["charge", "archive", ...outcome === CANCELLED ? ["refund"] : []]]);
+  });
+}
+
+const STOPPED = "stuck: a shield waits for a step that began outside it, and the cancellation " +
+  "has stopped that step; start it inside the shield";
+const MAILS: Record<string, Body> = {
+  "a step": (w) => plain(w, "mail"),
+  "a branch": mail,
+  "a Promise.all": (w) => Promise.all([plain(w, "mail")]),
+  "a step beside a stopped branch": (w) => (void w.signal("go").catch(ignore), plain(w, "mail")),
+};
+const STOPS: Record<string, Record<string, Fault>> = {
+  refused: { charge: "slow" },
+  retried: { mail: "down" },
+};
+for (const [name, begin] of Object.entries(MAILS)) {
+  for (const [how, given] of Object.entries(STOPS)) {
+    for (const catches of [false, true]) {
+      const what = `${name} that is ${how}${catches ? ", even with a catch" : ""}`;
+      test(`a cancelled run is stuck if its shield waits for ${what}`, async (t) => {
+        const { run, after } = await start(t, async (w) => {
+          await charge(w);
+          const mailed = begin(w);
+          await w.shielded(async () => {
+            await plain(w, "ship");
+            try {
+              if (faults.has("code")) await mailed;
+            } catch (error) {
+              if (!catches) throw error;
+            }
+          });
+        }, { code: "down", ...given });
+        for (const remedy of ["cancel", "cancel", "resume"] as const) {
+          await run[remedy]();
+          assert.deepEqual([await after(MINUTE_MS), done], [STOPPED, ["charge", "ship"]]);
+        }
+        faults.clear();
+        await run.resume();
+        assert.deepEqual([await after(MINUTE_MS), done], ["completed", ["charge", "ship"]]);
+      });
+    }
+  }
+}
+
+/** Each gets a mail that the cancellation stops. */
+const AROUND_A_SHIELD: Record<string, [
+  (w: Context, mailed: ReturnType<typeof plain>) => Promise<unknown>, string, string[],
+]> = {
+  "has started no step": [(w, mailed) => w.shielded(() => mailed), CANCELLED, ["refund"]],
+  "follows a RunCancelled": [
+    (w, mailed) => w.signal("go").catch(() => w.shielded(async () => {
+      await plain(w, "notify");
+      await mailed;
+    })), CANCELLED, ["notify", "refund"],
+  ],
+  "is beside the wait that is stopped": [
+    (w, mailed) => Promise.all([mailed, w.shielded(() => w.sleep(DAY_MS))]), CANCELLED, ["refund"],
+  ],
+  "only adds an error handler": [(w, mailed) => w.shielded(async () => {
+    void mailed.catch(ignore);
+    await w.sleep(MINUTE_MS);
+  }), "completed", []],
+  "hides the RunCancelled of a branch and restarts": [(w, mailed) => {
+    const sent = mailed.then(ignore);
+    return w.shielded(async () => {
+      await plain(w, "ship");
+      await sent.catch(ignore);
+      return w.restart({});
+    });
+  }, STOPPED, ["ship"]],
+  "would compensate in a catch block": [(w, mailed) => w.shielded(async () => {
+    await plain(w, "ship");
+    await mailed.within(DAY_MS).catch(() => plain(w, "refund"));
+  }), STOPPED, ["ship"]],
+};
+for (const [name, [body, outcome, expected]] of Object.entries(AROUND_A_SHIELD)) {
+  test(`a cancelled run whose shield ${name} is ${outcome.split(":", 1)[0]}`, async (t) => {
+    const { run, after } = await start(t, async (w) => {
+      await charge(w);
+      await body(w, plain(w, "mail"));
+    }, { mail: "down" });
+    await run.cancel();
+    assert.deepEqual([await after(), done], [outcome, ["charge", ...expected]]);
   });
 }
 

@@ -90,8 +90,7 @@ export class LiveContext {
     return winner.then(async (index) => ({ name: names[index], value: await steps[index] }));
   };
 
-  readonly shielded = async (scope: () => unknown): Promise<unknown> =>
-    await this.#execution.shielded(scope);
+  readonly shielded = (scope: () => unknown): Promise<unknown> => this.#execution.shielded(scope);
 
   readonly restart = (input: unknown): Promise<never> => {
     const { params } = this.#execution.run.code.type.message("start", "api");

@@ -53,7 +53,7 @@ import { currentScope } from "./scope.js";
 import { canTrace, SignalTakers } from "./signal-takers.js";
 import { LiveStep, type Effect, type Plan } from "./step.js";
 import { cancelledEnding, Undoing } from "./undoing.js";
-import { Unseen, type Omission } from "./unseen.js";
+import { rehearse, Unseen, type Omission } from "./unseen.js";
 import { Waits, type Candidate } from "./waits.js";
 
 export interface Ending {
@@ -89,6 +89,9 @@ export type Finder = (effect: Effect, isUndo: boolean) => void;
 
 /** A function that ignores this many RunCancelled is not woken again. */
 const CANCELLATIONS_MAX = 100;
+
+const STOPPED_IN_SHIELD = "a shield waits for a step that began outside it, and the cancellation " +
+  "has stopped that step; start it inside the shield";
 
 /** The errors that waits have thrown, with their steps. */
 const sources = new WeakMap<object, LiveStep>();
@@ -158,6 +161,8 @@ export class Execution {
   readonly #uncaught = new Map<Promise<unknown>, string>();
   /** The steps whose outcomes are delivered before any RunCancelled. */
   readonly #inFlight = new Set<LiveStep>();
+  /** The shields that have not ended, each with the position at which it began. */
+  readonly #shields = new Set<{ position: number }>();
   /** The index of the next delivery in the journal. */
   #position = 0;
   /** That of the last delivery. */
@@ -173,7 +178,7 @@ export class Execution {
   #hasFailed = false;
   #isLogging = false;
   #isStopping = false;
-  /** After a return or restart, until it is known what the function has received. */
+  /** After the function's end, until it is known what it has received. */
   #decision: Generator<void, void> | undefined;
   /** What has begun this slice. */
   #cause: LiveStep["cause"];
@@ -182,7 +187,7 @@ export class Execution {
   #isRestartExposed = false;
   /** The step whose waits were last examined. */
   #examined: LiveStep | undefined;
-  /** Without rules 8: its last step is shielded. */
+  /** Its last step, apart from deadlines, is shielded. */
   #isInShield = false;
   /** Without rules 8: the cancellation has refused a step, or cut short a child. */
   #hasLostWork = false;
@@ -270,14 +275,21 @@ export class Execution {
     return !this.run.journal.hasEnded && !this.#finder && this.steps.length >= this.#recordedSteps;
   }
 
+  /** A RunCancelled in a shield would be its first, and could undo the run after a shipment. */
+  get #mustStickInShield(): boolean {
+    return this.hasRules8 && this.#isInShield && this.#cancellations === 0 &&
+      !this.run.journal.undoneAt;
+  }
+
   /** Begins the next slice, or returns false if the execution must wait. */
   next(): boolean {
     if (!this.#hasBegun) return this.#begin();
     this.#abandonLosers();
-    if (!this.ending && this.#decision?.next().done === false) return true;
     while (!this.ending) {
       if (this.#throwCancellations()) return true;
       if (!this.#failAgain() && this.#waits.all.size === 0) this.#undoInstead();
+      if (this.#decision?.next().done === false) return true;
+      if (this.ending) break;
       const ending = this.#isOver && this.#inFlight.size === 0 && this.#undoing.proceed();
       this.ending ??= ending || undefined;
       if (this.ending) break;
@@ -520,7 +532,7 @@ export class Execution {
     step: LiveStep, kind: "undo" | "cleanup", [first, ...rest]: unknown[], options: EffectOptions,
   ): Plan {
     if (step.isPassive) throw new TypeError(`${step.label} has nothing to undo`);
-    if (this.hasRules8 && step.kind === "child" && kind === "undo") {
+    if (this.hasRules8 && step.kind === "child" && kind === "undo" && step.entry) {
       throw new TypeError("a child undoes itself; move this undo step into the child");
     }
     const name = `${kind} ${step.plan.effect?.name ?? step.plan.request.name}`;
@@ -546,7 +558,8 @@ export class Execution {
   /** Like `resultOf`, but it counts neither as a wait nor as receiving the value. */
   observe(step: LiveStep): Promise<unknown> {
     const { isAwaited } = step;
-    const result = this.#wait([step], (_, ended) => this.#read(ended, false));
+    const result =
+      this.#wait([step], (_, ended) => this.#read(ended, false), { isShielded: false });
     step.isAwaited = isAwaited || step.hasThrown;
     return result;
   }
@@ -566,10 +579,16 @@ export class Execution {
     return this.#wait([step, deadline], read).finally(() => this.#abandon(deadline));
   }
 
-  shielded(scope: () => unknown): unknown {
+  async shielded(scope: () => unknown): Promise<unknown> {
     if (typeof scope !== "function") throw new TypeError("w.shielded needs a function");
     if (!this.#mayAct()) return never();
-    return origin.run({ ...this.#scope, isShielded: true }, scope);
+    const shield = { position: this.#position };
+    this.#shields.add(shield);
+    try {
+      return await origin.run({ ...this.#scope, isShielded: true }, scope);
+    } finally {
+      this.#shields.delete(shield);
+    }
   }
 
   restart(input: string): void {
@@ -578,6 +597,7 @@ export class Execution {
     const isExposed = !currentScope()?.isShielded;
     if (this.#isStopping && isExposed) return this.throwCancelled();
     this.#isRestartExposed = isExposed;
+    if (!isExposed) this.#shields.clear(); // Its promise never settles, but the shield has ended.
     this.#finish({ kind: "restart", text: input });
   }
 
@@ -770,15 +790,15 @@ export class Execution {
     this.#takers.noteEnd();
     this.#isOver = true;
     for (const wait of this.#waits.all) this.#waits.remove(wait);
-    if (hasRules8 && !this.#hasFailed) {
+    // Undoing waits for what it must. The engine reports a failure that is never delivered.
+    if (hasRules8 && this.#hasFailed) this.#inFlight.clear();
+    if (hasRules8 && (!this.#hasFailed || this.#cancellations > 0)) {
       this.#decision = this.#decide(ending);
-      if (this.#cancellations > 0) driver.pause();
+      if (this.#cancellations > 0 && !this.#hasFailed) driver.pause();
       return;
     }
     const mustUndo = ending.kind === "failed" ||
       (ending.kind === "completed" && this.#cancellations > 0);
-    // Undoing waits for what it must. The engine reports a failure that is never delivered.
-    if (hasRules8) this.#inFlight.clear();
     if (mustUndo) this.#undoing.undo(ending);
     else this.#undoing.cleanUp(ending, this.#isExposed());
   }
@@ -788,6 +808,8 @@ export class Execution {
     const { journal } = this.run;
     const after = this.steps.length;
     const isOpen = journal.verdict?.after !== after && this.#mayDecide;
+    if (isOpen && (yield* this.#wasCancelledInShield())) return this.stick(STOPPED_IN_SHIELD);
+    if (this.#hasFailed) return this.#undoing.undo(ending);
     if (isOpen && (this.#cancellations > 0 || this.unseen.hasLateResults)) {
       journal.fix({ verdict: yield* this.unseen.judge(this, ending) });
     }
@@ -797,6 +819,15 @@ export class Execution {
     for (const number of givenUp) (this.steps[number - 1] as LiveStep).isUnseen = true;
     this.#undoing.kept = kept.map((number) => this.steps[number - 1] as LiveStep);
     this.#undoing.cleanUp(ending, this.#isExposed());
+  }
+
+  /** Whether a shield has ended only because a RunCancelled has reached it, as in a promise. */
+  *#wasCancelledInShield(): Generator<void, boolean> {
+    if (this.#cancellations === 0 || !this.#isInShield) return false;
+    const replica = yield* rehearse(this);
+    const open = new Set([...this.#shields].map(({ position }) => position));
+    return replica.hasStalled && replica.#mustStickInShield &&
+      [...replica.#shields].some(({ position }) => !open.has(position));
   }
 
   /** Whether a cancellation undoes the function, which has returned or restarted. */
@@ -898,7 +929,8 @@ export class Execution {
   #wait<T>(
     given: readonly LiveStep[],
     read: (index: number, step: LiveStep) => T,
-    { stops, isRace = false }: { stops?: (() => void)[]; isRace?: boolean } = {},
+    { stops, isRace = false, isShielded = currentScope()?.isShielded ?? false }:
+      { stops?: (() => void)[]; isRace?: boolean; isShielded?: boolean } = {},
   ): Promise<T> {
     if (!this.#mayAct()) return never();
     if (given.some((step) => step.execution !== this)) {
@@ -922,7 +954,7 @@ export class Execution {
         if (hasEnded && step.endedAs < (first?.endedAs ?? Infinity)) first = step;
       }
       if (first) return end(steps.indexOf(first));
-      const wait = { steps, isRace, settle: resolve, resolve: end, reject };
+      const wait = { steps, isRace, isShielded, settle: resolve, resolve: end, reject };
       this.#waits.add(wait);
       stops?.push(() => this.#waits.remove(wait));
     });
@@ -992,6 +1024,10 @@ export class Execution {
   #throwCancellations(): boolean {
     const { cancelled } = this.#waits;
     if (cancelled.size === 0 || this.#inFlight.size > 0 || this.#omission) return false;
+    if (this.#mustStickInShield && [...cancelled].some((wait) => wait.isShielded)) {
+      this.stick(STOPPED_IN_SHIELD);
+      return false;
+    }
     if (!this.#countCancellation()) return false;
     this.#waits.reject(cancelled, () => this.unseen.newCancellation());
     return this.#enterSlice("cancellation");

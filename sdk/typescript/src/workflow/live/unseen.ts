@@ -60,7 +60,9 @@ function lateWork(steps: readonly LiveStep[], keyOf: (step: LiveStep) => unknown
 }
 
 /** Yields after it has begun a slice. */
-function* rehearse(execution: Execution, late: readonly LateWork[]): Generator<void, Execution> {
+export function* rehearse(
+  execution: Execution, late: readonly LateWork[] = [],
+): Generator<void, Execution> {
   const results = new Set(late.flatMap(({ steps }) => steps.map(numberOf)));
   const steps = new Map<number, Plan>();
   for (const step of execution.steps) {
@@ -135,7 +137,7 @@ export class Unseen {
     const endsAlike = ({ ending: other }: Execution): boolean =>
       other?.kind === ending.kind && other.text === ending.text;
     if (this.#cancellations.size > 0) {
-      const replica = yield* rehearse(execution, []);
+      const replica = yield* rehearse(execution);
       // With the same steps, no work was lost, even if the result differs.
       const isCancelled = replica.ending?.kind !== ending.kind || replica.cancellations > 0;
       if (isCancelled) return { after, isCancelled };

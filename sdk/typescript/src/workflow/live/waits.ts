@@ -9,6 +9,8 @@ export interface Wait {
   readonly steps: readonly LiveStep[];
   /** It needs only the index of that step, and no result. */
   readonly isRace: boolean;
+  /** It was made in a shield, and not only for an error handler. */
+  readonly isShielded: boolean;
   /** The function that resolves its promise. */
   readonly settle: (value: never) => void;
   resolve(index: number): void;
