@@ -352,7 +352,9 @@ step_number replay::repeat_or_start(const step_request& request, std::int64_t du
   }
   const auto number = static_cast<step_number>(uses_.size() + 1);
   const bool is_shielded = shields_ != 0;
-  if (number > recorded_steps_ && !has_function_ended_ && is_undone_since_stuck(journal_)) {
+  // Changed code may get further than the function whose end has begun the undoing.
+  if (!has_function_ended_ && store_.has_rules_8() && journal_.header().has(run_mark::undoing) &&
+      (number > recorded_steps_ || journal_.step(number).has(record_flag::undo_step))) {
     result_ = cancelled_pass();
     return 0;
   }

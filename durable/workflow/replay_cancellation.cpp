@@ -17,6 +17,14 @@ namespace {
 /// A function that catches this many does not mean to stop.
 constexpr std::size_t cancellation_errors_max = 100;
 
+constexpr std::string_view stopped_outside_shield =
+    "a shield waits for a step that began outside it, and the cancellation has stopped that step; "
+    "start it inside the shield";
+
+bool is_deadline(const step_request& request) {
+  return request.kind == step_kind::sleep && request.name == deadline_name;
+}
+
 /// Under the rule `interrupt`, code may catch a cancellation as either.
 struct interruption : step_failed, run_cancelled {
   interruption() : step_failed(std::string(cancelled_error)) {}
@@ -86,6 +94,14 @@ void replay::see_cancellation() {
       if (does_work(journal_.step(number).request)) in_flight.push_back(number);
     }
     if (!in_flight.empty()) end_pass({.awaited = std::move(in_flight)});
+  }
+  // Undoing would refund what the shield has shipped.
+  if (store_.has_rules_8() && shields_ != 0 && !has_thrown_cancelled_ && !has_refused_send_) {
+    auto last = static_cast<step_number>(uses_.size());
+    while (last != 0 && is_deadline(journal_.step(last).request)) --last;
+    if (last != 0 && uses_[last - 1].is_shielded) {
+      end_pass({.how = pass_result::end::stuck, .text = std::string(stopped_outside_shield)});
+    }
   }
   has_thrown_cancelled_ = true;
   has_unseen_refusal_ = false;
@@ -167,9 +183,7 @@ bool replay::is_exposed() const {
         step.ended.number > journal_.cancellation().number) {
       return true;
     }
-    const bool is_deadline =
-        step.request.kind == step_kind::sleep && step.request.name == deadline_name;
-    if (!is_deadline) is_in_shield = use.is_shielded;
+    if (!is_deadline(step.request)) is_in_shield = use.is_shielded;
   }
   // Only a child's end before the cancellation counts, so that each pass decides alike.
   const auto changes_nothing = [&](const undo_step& undo) {

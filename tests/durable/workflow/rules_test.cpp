@@ -129,6 +129,47 @@ TEST_CASE("a run that was cancelled while stuck is not undone by later trouble i
   CHECK(c.echoes() == "charge ship ");
 }
 
+TEST_CASE("a shield that waits for a step that the cancellation has stopped is not undone") {
+  const std::string slow = GENERATE("note", "mail");
+  CAPTURE(slow);
+  bool awaits_mail = true;
+  shop c([&](workflow& w, const job&) {
+    charge(w).get();
+    if (slow == "note") w.shielded([&] { return wait_for_note(w); });
+    const auto mail = w.effect(echo{"mail"});
+    return w.shielded([&] {
+      const auto tracking = act(w, "ship");
+      try {
+        if (awaits_mail) mail.get();
+      } catch (const std::exception&) {
+        return tracking + " without a mail";
+      }
+      return tracking;
+    });
+  });
+  c.down = {"mail"};
+  c.start();
+  c.send(workflow::cancel{});
+  if (slow == "note") c.send(note{});
+  CHECK_THAT(c.end(), Contains("stuck: a shield waits for a step that began outside it"));
+  CHECK_THAT(c.cancel(), Contains("stuck"));
+  awaits_mail = false;
+  CHECK(c.resume() == "completed: ship");
+  CHECK_THAT(c.echoes(), !Contains("refund"));
+}
+
+TEST_CASE("a shield that has started no step does not keep its run from being undone") {
+  shop c([](workflow& w, const job&) {
+    charge(w).get();
+    const auto mail = w.effect(echo{"mail"});
+    return w.shielded([&] { return mail.get(); });
+  });
+  c.down = {"mail"};
+  c.start();
+  CHECK(c.cancel() == cancelled);
+  CHECK_THAT(c.echoes(), Contains("refund"));
+}
+
 TEST_CASE("trouble whose wait has thrown run_cancelled is not reported as unread") {
   shop c([](workflow& w, const job&) { return std::to_string(w.call<tally>("t", add{13}).get()); });
   CHECK_THAT(c.start_and_end(), Contains("stuck"));
@@ -264,22 +305,31 @@ TEST_CASE("a stuck run that is cancelled goes on undoing, although its bug is fi
   CHECK(c.echoes() == "charge refund refund ");
 }
 
-TEST_CASE("fixed code starts no step while the undoing of its stuck run waits for a call") {
+TEST_CASE("changed code starts no step while the undoing of its run waits for a call") {
+  const bool is_bug = GENERATE(true, false);
+  CAPTURE(is_bug);
   bool is_fixed = false;
   shop c([&](workflow& w, const job& input) -> std::string {
     if (!input.text.empty()) return wait_for_note(w);
     static_cast<void>(w.call<scripted>("other", note{}).undo(echo{"refund"}));
-    if (!is_fixed) throw std::logic_error("a bug");
+    if (!is_fixed && is_bug) throw std::logic_error("a bug");
+    try {
+      if (!is_bug) act(w, "check");
+    } catch (const step_failed&) {
+      if (!is_fixed) throw;
+    }
     return w.shielded([&] { return act(w, "ship"); });
   });
   REQUIRE(c.sim.call(c.sim.ref<scripted>("other"), job{"other"}));
   REQUIRE(c.control(action::pause, "other").empty());
-  CHECK_THAT(c.start_and_end(), Contains("a bug"));
-  c.send(workflow::cancel{});
+  c.declined = {"check"};
+  c.start();
+  CHECK(c.status().phase == (is_bug ? "stuck" : "running"));
+  if (is_bug) c.send(workflow::cancel{});
   is_fixed = true;
   REQUIRE(c.control(action::resume, "other").empty());
   CHECK(c.end() == cancelled);
-  CHECK(c.echoes() == "refund ");
+  CHECK(c.echoes() == (is_bug ? "refund " : "check refund "));
 }
 
 TEST_CASE("a parent does not get its child's failure before the child is undone") {
