@@ -448,6 +448,62 @@ def test_a_background_task_that_catches_the_cancellation_refunds_no_shielded_shi
     assert ["has caught the run's cancellation" in each for each in letters(shop)] == [True]
 
 
+async def mail_in_a_task(mail, caught=()):
+    with contextlib.suppress(*caught):
+        await mail()
+
+
+@pytest.mark.parametrize("seconds", [90, 0], ids=["refused", "retried"])
+@pytest.mark.parametrize("caught", [troupe.StepFailed, Exception])
+@pytest.mark.parametrize("start, wait", [
+    (lambda mail: mail(), lambda w, step: step),
+    (lambda mail: asyncio.gather(mail()), lambda w, future: future),
+    (lambda mail: asyncio.create_task(mail_in_a_task(mail)), lambda w, task: asyncio.wait([task])),
+    (lambda mail: asyncio.create_task(mail_in_a_task(mail, [Exception])), lambda w, task: task),
+    *[(lambda mail: mail(), in_a_task_group)] * hasattr(asyncio, "TaskGroup")])
+def test_a_shield_that_waits_for_a_stopped_step_is_stuck(shop, start, wait, caught, seconds):
+    async def order(w):
+        await slowly(shop, w, "charge", seconds).undo(shop.note, "refund")
+        mail = start(lambda: w.step("mail", shop.note, "mail"))
+        with w.shielded():
+            await w.step("ship", shop.note, "ship")
+            with contextlib.suppress(caught):
+                if not is_fixed:
+                    await wait(w, mail)
+
+    is_fixed = False
+    shop.down.add("mail")
+    shop.start(order=order)
+    shop.run("order").cancel()
+    phase, error, _ = shop.end(after=DAY)
+    assert (phase, error.startswith("a shield waits for a step that began")) == ("stuck", True)
+    is_fixed = True
+    shop.run("order").resume()
+    assert (shop.end()[0], shop.done) == ("completed", ["charge", "ship"])
+
+
+@pytest.mark.parametrize("before", ["nothing", "shipment", "cancellation"])
+def test_a_cancellation_ends_a_shield_s_wait_unless_that_would_undo_its_work(shop, before):
+    async def order(w):
+        await shop.pay(w)
+        mail = w.step("mail", shop.note, "mail")
+        if before == "cancellation":
+            with contextlib.suppress(troupe.RunCancelled):
+                await w.sleep(DAY)
+        with w.shielded():
+            if before != "nothing":
+                await w.step(before, shop.note, before)
+            await mail
+
+    shop.down.add("mail")
+    shop.start(order=order)
+    for _ in range(2 if before == "shipment" else 1):
+        shop.run("order").cancel()
+        phase = shop.end()[0]
+    assert (phase, shop.done[-1]) == (
+        ("stuck", "shipment") if before == "shipment" else ("failed", "refund"))
+
+
 def test_a_run_that_is_stuck_in_a_shield_is_not_undone_and_completes_once_it_is_resumed(shop):
     async def order(w):
         await shop.pay(w)

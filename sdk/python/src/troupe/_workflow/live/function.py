@@ -60,6 +60,8 @@ from .task_order import TaskOrder
 _CANCELLED_ERRORS_MAX = 100
 _LAST_ROUNDS_MAX = 100
 _IDENTITY = ("do", "name", "type", "key")
+_OUTSIDE_SHIELD = ("a shield waits for a step that began outside it, and the cancellation has "
+                   "stopped that step; start it inside the shield")
 
 
 class Function:
@@ -784,6 +786,11 @@ class Function:
     def shielded(self) -> AbstractContextManager[None]:
         return self._loop.shielded() if self._is_running() else nullcontext()
 
+    def stick_in_shield(self, task: Task) -> None:
+        """A RunCancelled in this task's shield would undo what the shield has shipped."""
+        if self.has_rules_8 and not self._is_ending and (self._is_in_shield or task.is_in_shield):
+            self.end_stuck(_OUTSIDE_SHIELD)
+
     # Waits.
 
     def _is_open(self) -> bool:
@@ -918,6 +925,8 @@ class Function:
         step._is_shielded = is_shielded.get()
         if not is_deadline(record):
             self._is_in_shield = step._is_shielded
+            if isinstance(task := asyncio.current_task(), Task):
+                task.is_in_shield = step._is_shielded
         if record["do"] == "send":
             del journal.entries[number]
         return step

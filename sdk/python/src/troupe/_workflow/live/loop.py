@@ -35,6 +35,7 @@ class Owner(Protocol):
     def crash(self, error: BaseException) -> None: ...
     def note_task(self, work: Any) -> None: ...
     def give_up(self, awaited: object) -> None: ...
+    def stick_in_shield(self, task: "Task") -> None: ...
 
     def start_timer(self, delay_ms: int, ring: Callable[[], None],
                     sleeper: "asyncio.Future[Any] | None") -> Callable[[], None]:
@@ -63,6 +64,7 @@ class Task(Observed, asyncio.Task[Any]):
         self.wrapped: object = None  # What it awaits, if it was not given a coroutine.
         self.is_awaited = False
         self.is_cancel_deferred = False
+        self.is_in_shield = False  # Its last step is shielded.
         # asyncio's weak set of all tasks keeps the hash that it sees now. All runs use the same
         # numbers, which would collide there.
         self._number = object.__hash__(self)
@@ -210,6 +212,11 @@ class RunLoop(_EventLoop):  # type: ignore[misc]
         if task.is_cancel_deferred and not task.shields:
             task.is_cancel_deferred = False
             raise asyncio.CancelledError
+
+    def check_shield(self, task: Task) -> None:
+        """For a task that is about to get the function's first RunCancelled."""
+        if is_shielded.get():
+            self._owner.stick_in_shield(task)
 
     def create_future(self) -> Future:
         return _ObservedFuture(self)

@@ -106,6 +106,8 @@ class Observed(asyncio.Future[Any]):
         is_callback = name and (name == "_done_callback" or not asyncio.current_task(self._loop))
         if super().done() and not is_callback:
             self._loop.receipts.note_read(self, self._exception)
+        elif name == "_on_task_done" and _is_cancellation(self._exception):
+            self._loop.receipts.note_cancellation(caller.f_locals["self"]._parent_task)
 
 
 def is_abandoned(task: Any, known: dict[Any, bool]) -> bool:
@@ -137,6 +139,7 @@ class Receipts:
         self._steps = steps
         self._members: list[tuple[Any, Any, Observed]] = []  # With their task group and its owner.
         self._cancelled: dict[Any, None] = {}  # The tasks that got RunCancelled; None: a callback.
+        self._has_reached_function = False
 
     def has_cancellation(self, counts_background: bool) -> bool:
         """A task that has died of it has only left it to whatever reads that task. A callback is
@@ -167,7 +170,14 @@ class Receipts:
             if getattr(task, "reads", None) is not None:
                 task.reads.append((source, error))
             elif self._receive(task, source, error):
-                self._cancelled[task] = None
+                self.note_cancellation(task)
+
+    def note_cancellation(self, task: Any) -> None:
+        """Before this task gets RunCancelled, or the result of a task that has caught it."""
+        if task is not None and not (task in self._cancelled or self._has_reached_function):
+            task.get_loop().check_shield(task)
+            self._has_reached_function = task.is_function
+        self._cancelled[task] = None
 
     def note_callback(self, future: Observed, caller: FrameType) -> None:
         """The user's own callback is no wait: it often just forgets a background task."""
@@ -218,8 +228,8 @@ class Receipts:
         if isinstance(source, Observed):
             if source.passes_cancellation is None:
                 source.receiver = task
-                source.passes_cancellation = any([self._receive(task, *each)
-                                                  for each in source.passed_on()])
+                passed = [self._receive(task, *each) for each in source.passed_on()]
+                source.passes_cancellation = any(passed) or source in self._cancelled
             return source.passes_cancellation or _is_cancellation(error)
         if error is WON:
             self._steps.note_win(source, task)
