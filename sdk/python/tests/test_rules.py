@@ -431,6 +431,29 @@ def test_a_shield_to_the_end_holds_although_the_cancellation_stops_a_mail(shop, 
     assert letters(shop)
 
 
+def test_a_cancellation_does_not_hide_the_rejection_of_a_step_that_nothing_awaits(shop):
+    async def order(w):
+        w.step("mail", decline)
+        await slowly(shop, w, "ship")
+
+    shop.start(order=order)
+    shop.run("order").cancel()
+    assert shop.end()[0] == "completed"
+    assert ["without reading the failure of step 1" in each for each in letters(shop)] == [True]
+
+
+def test_a_cancelled_run_fails_after_a_caught_rejection_and_a_refused_step(shop):
+    async def order(w):
+        with contextlib.suppress(troupe.StepFailed):
+            await slowly(shop, w, "charge").undo(shop.note, "refund")
+        await shop.step(w, "invoice", "credit")
+
+    shop.declined.add("charge")
+    shop.start(order=order)
+    shop.run("order").cancel()
+    assert (shop.end()[:2], shop.done) == (UNDONE[:2], [])
+
+
 def test_a_background_task_that_catches_the_cancellation_refunds_no_shielded_shipment(shop):
     async def order(w):
         async def remind():

@@ -508,7 +508,8 @@ class Function:
         """If no undo step begins, `retry` must also repeat the effects that were stopped."""
         entry, named = step._entry, self._repair.get("steps")
         if (named and len(named) < records.NAMED_STEPS_MAX and entry.record["do"] == "effect"
-                and step._state == "abandoned" and not (step._is_given_up or entry.may_have_run)):
+                and entry.number and step._state == "abandoned"  # A refused step has no number.
+                and not (step._is_given_up or entry.may_have_run)):
             named.append(entry.number)
 
     def skips_undo(self, child: LiveStep[Any]) -> bool:
@@ -528,7 +529,7 @@ class Function:
         """As dead letters."""
         if self.is_stuck:
             return
-        for step, problem in self._given_up.take_problems():
+        for step, problem in self._given_up.take_problems(self._journal.cancel_position):
             if (number := step._entry.number) not in self._journal.reported:
                 log.warning("in %s %r, %s", self.workflow.name, self.key, problem)
                 self._journal.set_options(reported=number)
@@ -705,7 +706,7 @@ class Function:
                 self._wake(step)
                 continue
             self._in_flight.add(step)
-            self._arrivals.watch(step, lambda _: None)
+            self._arrivals.watch(step, self._given_up.note_drained)
             self._cancel_attempts(entry)
 
     def _stop_remaining_effects(self) -> None:

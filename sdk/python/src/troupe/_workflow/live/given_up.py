@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Iterator
 from typing import Any
 
+from ..._errors import DETAILS
 from .receipts import is_abandoned
 from .steps import LiveStep
 
@@ -14,6 +15,7 @@ class GivenUp:
         self._uncertain: set[LiveStep[Any]] = set()  # The function has got their StepUncertain.
         self._cancelled: list[LiveStep[Any]] = []  # Until they have ended, and been reported.
         self._doubtful: list[LiveStep[Any]] = []  # They count if their outcome is unknown.
+        self._drained: list[LiveStep[Any]] = []  # Delivered only because of a cancellation.
         self._readers: dict[LiveStep[Any], set[Any]] = {}  # The tasks, if a step can be undone.
         self._stranded: dict[LiveStep[Any], str] = {}  # With the reason to doubt that it may stay.
 
@@ -44,6 +46,11 @@ class GivenUp:
         if not step._is_given_up:
             step._is_given_up = True
             self._cancelled.append(step)
+
+    def note_drained(self, step: LiveStep[Any]) -> None:
+        """After a cancellation, each step is delivered, so the engine takes it for read."""
+        if step in self._unreceived and step._state in ("failed", "uncertain"):
+            self._drained.append(step)
 
     def steps(self) -> list[LiveStep[Any]]:
         """For a function that has ended. A step that it has never awaited continues."""
@@ -77,7 +84,7 @@ class GivenUp:
             self.note_cancelled(step)
         self._doubtful += [step for step in self._unreceived if step not in self._uncertain]
 
-    def take_problems(self) -> Iterator[tuple[LiveStep[Any], str]]:
+    def take_problems(self, cancel_position: int) -> Iterator[tuple[LiveStep[Any], str]]:
         """After the run's end. The engine reports a failure that was never delivered."""
         cancelled, doubtful = self._cancelled, self._doubtful
         self._cancelled, self._doubtful = [each for each in cancelled if not each._entry.result], []
@@ -85,6 +92,14 @@ class GivenUp:
             if (step._is_unwanted and step._state == "completed"
                     and not (step._undos or step._reports("held"))):
                 yield step, f"{step} was cancelled but has completed, and has no undo step"
+        drained, self._drained = self._drained, []
+        for step in drained:
+            entry = step._entry  # A cancellation is meant to fail children, and to end retries.
+            is_stopped = entry.position > cancel_position and (
+                step._state == "uncertain" or entry.record["do"] == "child")
+            if not (step._is_awaited or step._is_given_up or is_stopped):
+                error = (entry.result or {}).get("error", "").partition(DETAILS)[0]
+                yield step, f"the workflow has ended without reading the failure of {step}: {error}"
         stranded, self._stranded = self._stranded, {}
         for step, reason in stranded.items():
             yield step, f"{step} is not undone, but {reason}"
