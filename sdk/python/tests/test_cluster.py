@@ -58,6 +58,37 @@ def test_the_leader_is_found_again_after_it_is_killed(troupe_cluster):
                    for group in json.load(response)["groups"])
 
 
+def test_start_worker_waits_for_an_activation_but_not_for_a_worker_that_stands_by(tmp_path):
+    (tmp_path / "app.py").write_text(textwrap.dedent("""
+        import sys, troupe
+        app = troupe.App("a", version=int(sys.argv[1]), shards=4)
+
+        @app.actor
+        class Counter:
+            count: int = 0
+
+        app.run()"""))
+
+    def start(version):
+        cluster.start_worker(tmp_path / "app.py", str(version))
+        return next(cluster._list_apps())["a"]["newest_version"]
+
+    def operate(*words):
+        subprocess.run([os.environ["TROUPECTL"], "--endpoints", cluster.endpoints[0], *words],
+                       check=True, stdin=subprocess.DEVNULL)
+
+    with Cluster(1) as cluster:
+        assert start(1) == 1
+        # As a worker of version 2 writes it before a slow activation.
+        (ready := tmp_path / "ready").write_text('{"app": "a", "version": 2}')
+        assert not cluster._take_readiness(ready)
+        assert start(2) == 2 and cluster._take_readiness(ready)
+        operate("app", "activate", "a", "1")
+        assert start(2) == 2
+        operate("group", "pin", "a", "2")
+        assert start(3) == 2
+
+
 def test_a_second_signal_ends_a_worker_whose_event_loop_is_blocked(tmp_path):
     (tmp_path / "app.py").write_text(textwrap.dedent("""
         import time, troupe

@@ -5,7 +5,6 @@ import asyncio
 import contextlib
 import dataclasses
 import itertools
-import json
 import logging
 import os
 import subprocess
@@ -14,7 +13,6 @@ import threading
 import uuid
 from datetime import timedelta
 from typing import Annotated, Any
-from urllib.request import urlopen
 
 import pydantic
 import pytest
@@ -68,15 +66,7 @@ class Site:
             declare(self.app)
         self.options = serve or {}
         self.serve()
-        # A worker is ready once it has registered. A run that starts before the activation of its
-        # version has committed still gets the earlier one.
-        wait_until(lambda: self.active_version() >= version)
         return self.run()
-
-    def active_version(self):
-        with urlopen(f"http://{self.cluster.endpoints[0]}/admin/v1/apps") as response:
-            apps = json.load(response)["apps"]
-        return next(each["version"] for each in apps if each["name"] == self.name)
 
     def serve(self):
         with contextlib.suppress(FileNotFoundError):
@@ -84,7 +74,7 @@ class Site:
         os.environ["TROUPE_READY_FILE"] = str(ready)
         try:
             self.workers.append(Worker(self.app, self.cluster, **self.options))
-            wait_until(lambda: ready.exists() or self.workers[-1].task.done())
+            wait_until(lambda: self.cluster._take_readiness(ready) or self.workers[-1].task.done())
         finally:
             del os.environ["TROUPE_READY_FILE"]
         if self.workers[-1].task.done():

@@ -351,7 +351,9 @@ class Worker:
         request.batch = []
         self._scale_allowance(request, 0.5)
         if self._ready_file:
-            pathlib.Path(self._ready_file).touch()
+            draft = pathlib.Path(f"{self._ready_file}.{self._name}")  # No reader sees it empty.
+            draft.write_bytes(to_json({"app": self._app.name, "version": self._app.version}))
+            draft.replace(self._ready_file)
             self._ready_file = ""
         self._on_success(request)
         for identifier in response.get("cancel", ()):

@@ -11,11 +11,11 @@ import sys
 import tempfile
 import time
 import urllib.error
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 from pathlib import Path
-from typing import TypeVar
+from typing import Any, TypeVar
 
 from typing_extensions import Self
 
@@ -157,7 +157,7 @@ class Cluster:
     def start_worker(self, *arguments: str | os.PathLike[str],
                      env: Mapping[str, str] | None = None) -> Process:
         """Runs Python with these arguments, such as a script that calls `app.run()`. Returns
-        when the worker has registered its app."""
+        when the worker has registered its app, and its version is active unless it stands by."""
         name = f"worker-{len(self.workers) + 1}"
         ready = self._directory / f"{name}.ready"
         if self._accounts.token and not {"TROUPE_USER", "TROUPE_TOKEN_FILE"} & set(env or ()):
@@ -166,7 +166,7 @@ class Cluster:
             [sys.executable, "-u", *map(str, arguments)],
             {**self._environment(), "TROUPE_ENDPOINTS": ",".join(self.endpoints),
              "TROUPE_READY_FILE": str(ready), **(env or {})}, self._directory / f"{name}.log",
-            lambda process: _consume(ready))
+            lambda process: self._take_readiness(ready))
         self.workers.append(worker)
         worker._wait_ready()
         return worker
@@ -178,22 +178,40 @@ class Cluster:
     def leader(self, app: str, shard: int = 0) -> Process:
         """The node that leads this shard of the app. Waits until there is one."""
         def find() -> Process | None:
-            for endpoint in self.endpoints:
-                try:
-                    with direct.open(self._accounts.request(endpoint, "/admin/v1/apps"),
-                                     timeout=5) as response:
-                        shards = {each["name"]: each["shards"]
-                                  for each in json.load(response)["apps"]}
-                except OSError as error:
-                    if isinstance(error, urllib.error.HTTPError) and error.code == 403:
-                        raise
-                    continue
-                if app in shards and shards[app][shard]["leads"]:
-                    number: int = shards[app][shard]["node"]
+            for apps in self._list_apps():
+                if app in apps and apps[app]["shards"][shard]["leads"]:
+                    number: int = apps[app]["shards"][shard]["node"]
                     return self.nodes[number - 1]
             return None
 
         return wait_until(find)
+
+    def _list_apps(self) -> Iterator[dict[str, Any]]:
+        """By name, from each node that responds."""
+        for endpoint in self.endpoints:
+            try:
+                with direct.open(self._accounts.request(endpoint, "/admin/v1/apps"),
+                                 timeout=5) as response:
+                    apps = json.load(response)["apps"]
+            except OSError as error:
+                if isinstance(error, urllib.error.HTTPError) and error.code == 403:
+                    raise
+                continue
+            yield {each["name"]: each for each in apps}
+
+    def _take_readiness(self, file: Path) -> bool:
+        """Removes the file of a worker that is ready. A worker writes it once it has registered,
+        but a run that starts before the activation has committed gets the earlier version."""
+        if not file.exists():
+            return False
+        worker = json.loads(file.read_bytes() or "{}")  # That of an earlier SDK is empty.
+        if worker.get("version", 1) > 1:
+            name = worker["app"]
+            app = next((apps[name] for apps in self._list_apps() if name in apps), None)
+            if app and _is_activating(app, worker["version"]):
+                return False
+        file.unlink()
+        return True
 
     def _kill_all(self) -> None:
         for process in self.workers + self.nodes:
@@ -215,12 +233,10 @@ class Cluster:
                 return f"127.0.0.1:{port}"
 
 
-def _consume(path: Path) -> bool:
-    try:
-        path.unlink()
-    except FileNotFoundError:
-        return False
-    return True
+def _is_activating(app: dict[str, Any], version: int) -> bool:
+    """Whether a worker of this version has yet to make it active in some shard."""
+    return app["newest_version"] < version and not (
+        app["stopped"] or 0 < app["pinned_version"] < version)
 
 
 def _readiness(endpoint: str) -> Callable[[Process], bool]:
