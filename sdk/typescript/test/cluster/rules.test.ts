@@ -647,6 +647,32 @@ for (const [name, [begin, outcome]] of Object.entries(BESIDE_A_SHIELD)) {
   });
 }
 
+test("a run that completes after a cancellation reports an unread rejection", async (t) => {
+  const { run, after, letters } = await start(t, async (w) => {
+    void plain(w, "mail");
+    await plain(w, "ship");
+  }, { mail: "declined", ship: "slow" });
+  await run.cancel();
+  assert.equal(await after(), "completed");
+  assert.deepEqual((await letters()).map((letter) => /effect mail.*declined/.test(letter)), [true]);
+});
+
+test("a cancelled function that returns does not wait for an unawaited step", async (t) => {
+  const { run, after } = await start(t, async (w) => {
+    void plain(w, "mail");
+    await w.shielded(() => w.sleep(7000));
+  }, { mail: "slow" });
+  await run.cancel();
+  assert.deepEqual([await after(5000), done], ["completed", []]);
+});
+
+test("a race throws RunCancelled if its first step to end was cut short", async (t) => {
+  const { run, after } = await start(t, (w) => w.race([charge(w), step(w, "bill", "void")]),
+    { charge: "lost", bill: "slow" });
+  await run.cancel();
+  assert.deepEqual([await after(), done], [CANCELLED, ["charge", "bill", "void", "refund"]]);
+});
+
 const STOPPED = "stuck: a shield waits for a step that began outside it, and the cancellation " +
   "has stopped that step; start it inside the shield";
 const MAILS: Record<string, Body> = {

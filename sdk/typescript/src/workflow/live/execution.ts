@@ -791,7 +791,7 @@ export class Execution {
     this.#isOver = true;
     for (const wait of this.#waits.all) this.#waits.remove(wait);
     // Undoing waits for what it must. The engine reports a failure that is never delivered.
-    if (hasRules8 && this.#hasFailed) this.#inFlight.clear();
+    if (hasRules8) this.#inFlight.clear();
     if (hasRules8 && (!this.#hasFailed || this.#cancellations > 0)) {
       this.#decision = this.#decide(ending);
       if (this.#cancellations > 0 && !this.#hasFailed) driver.pause();

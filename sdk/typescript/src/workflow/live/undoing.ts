@@ -60,6 +60,17 @@ function reportUnreceived(step: LiveStep): void {
   }
 }
 
+/** After a cancellation, each step is delivered, so the engine takes its failure for read. */
+function reportUnreadFailure(step: LiveStep, cancelOrder: number): void {
+  const { state, order = 0, text = "" } = step.entry?.outcome ?? {};
+  if (state !== "failed" && state !== "uncertain") return;
+  if (!step.isWork || step.isShielded || step.deliveredAs === 0) return;
+  // A cancellation is meant to fail children, and to end retries.
+  const isStopped = order > cancelOrder && (state === "uncertain" || step.kind === "child");
+  if (step.isAwaited || step.isWithdrawn || isStopped) return;
+  reportStep(step, `has failed, and the workflow has ended without reading that: ${text}`);
+}
+
 /** The function has waited for the step or cancelled it, and does not know what it has done. */
 export function isGivenUp(step: LiveStep): boolean {
   if (step.isUnseen) return true;
@@ -97,6 +108,7 @@ export class Undoing {
   protected hasUndone = false;
   #hasStoppedEffects = false;
   #hasReportedRest = false;
+  #hasReportedFailures = false;
 
   constructor(execution: Execution) {
     this.execution = execution;
@@ -198,6 +210,11 @@ export class Undoing {
     for (const step of this.isFailing ? [] : this.kept.splice(0)) {
       reportStep(step, "has ended in a branch that had lost its race, and was not undone, " +
         "because other work may depend on it; await that branch, or make it a child");
+    }
+    const { cancelOrder } = this.execution.run.journal;
+    if (cancelOrder > 0 && !this.#hasReportedFailures) {
+      this.#hasReportedFailures = true;
+      for (const step of this.execution.steps) reportUnreadFailure(step, cancelOrder);
     }
     if (!this.hasUndone || this.#hasReportedRest) return;
     this.#hasReportedRest = true;

@@ -33,6 +33,10 @@ interface Takers {
   readonly eligible: Set<LiveStep>;
 }
 
+function isCut(step: LiveStep): boolean {
+  return step.isWork && step.isCancelled && step.deliveredAs > 0;
+}
+
 function isInterruptible({ steps }: Wait): boolean {
   return steps.every((step) => (step.isPassive || step.kind === "child") && !step.isShielded);
 }
@@ -129,6 +133,8 @@ export class Waits {
   resolve(step: LiveStep, onlyRaces: boolean): void {
     for (const wait of step.waits) {
       if (onlyRaces && !wait.isRace) continue;
+      // The first step to end decides a race, even if a cancellation has cut it short.
+      if (step.execution.hasRules8 && wait.steps.some(isCut)) continue;
       this.remove(wait);
       wait.resolve(wait.steps.indexOf(step));
     }
