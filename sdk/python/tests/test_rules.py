@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import dataclasses
 import json
 import os
 import pathlib
@@ -527,6 +528,26 @@ def test_a_cancellation_ends_a_shield_s_wait_unless_that_would_undo_its_work(sho
         ("stuck", "shipment") if before == "shipment" else ("failed", "refund"))
 
 
+def test_a_second_cancellation_refunds_no_shipment_after_a_background_task_s_step(shop):
+    async def beat(w):
+        while True:
+            await w.sleep(10 * SECOND)
+
+    async def order(w):
+        await shop.pay(w)
+        mail = w.step("mail", shop.note, "mail")
+        asyncio.create_task(beat(w))
+        with w.shielded():
+            await w.step("ship", shop.note, "ship")
+            await mail
+
+    shop.down.add("mail")
+    shop.start(order=order)
+    for _ in range(2):
+        shop.run("order").cancel()
+        assert (shop.end()[0], shop.done) == ("stuck", ["charge", "ship"])
+
+
 def test_a_run_that_is_stuck_in_a_shield_is_not_undone_and_completes_once_it_is_resumed(shop):
     async def order(w):
         await shop.pay(w)
@@ -734,6 +755,72 @@ def test_a_run_gets_its_input_and_signals_as_they_were_sent_and_says_if_it_began
     assert run.start(Price(cents=1000)) is True
     run.signal(Price(cents=100))
     assert (run.result(), run.start(Price(cents=1000))) == ([1200, 120], False)
+
+
+@dataclasses.dataclass
+class Discounted:
+    cents: int
+
+    def __post_init__(self):
+        self.cents = max(0, self.cents - 500)
+
+
+class Voucher(pydantic.BaseModel):
+    cents: Annotated[int, pydantic.AfterValidator(lambda cents: max(0, cents - 500))]
+
+
+@pytest.mark.parametrize("kind", [Discounted, Voucher])
+def test_a_client_rejects_an_object_that_the_worker_would_change(troupe_simulation, kind):
+    app = troupe.App("a")
+
+    @app.actor
+    class Till:
+        @troupe.api
+        def add(self, c: troupe.Context, prices: list[kind]) -> int:
+            return prices[0].cents
+
+    @app.workflow(signals=[kind])
+    async def order(w: troupe.Workflow, price: kind) -> None:
+        pass
+
+    client = troupe_simulation(app, nodes=1).client
+    till, run = client.ref(Till, "t"), client.workflow(order, "o")
+    kept, changed = kind(cents=2000), kind(cents=900)
+    assert till.call(Till.add, [kept]) == 1500
+    for send in (lambda: till.call(Till.add, [changed]), lambda: till.send(Till.add, [changed]),
+                 lambda: till.call("add", prices=[changed]), lambda: run.start(changed),
+                 lambda: run.signal(changed), lambda: run.start_and_signal(changed, kept),
+                 lambda: run.start_and_signal(kept, changed)):
+        with pytest.raises(ValueError, match=f"cents: would arrive changed.* {kind.__name__} "):
+            send()
+
+
+@pytest.mark.parametrize("way", ["child", "detached", "signal", "restart"])
+def test_no_run_or_handler_sends_a_run_an_object_that_would_change(troupe_simulation, way):
+    app = troupe.App("a")
+
+    @app.workflow(signals=[Discounted])
+    async def order(w: troupe.Workflow, price: Discounted) -> None:
+        changed = Discounted(900)
+        ways = {"child": lambda: w.child(order, "c", changed),
+                "detached": lambda: w.detached_child(order, "c", changed),
+                "signal": lambda: w.call(order, "o", changed),
+                "restart": lambda: w.restart(changed)}
+        await ways[way]()
+
+    @app.actor
+    class Till:
+        @troupe.api
+        def sell(self, c: troupe.Context) -> None:
+            for send in c.start, c.start_again, c.signal:
+                with pytest.raises(ValueError, match="would arrive changed"):
+                    send(order, "t", Discounted(900))
+
+    sim = troupe_simulation(app, nodes=1)
+    sim.client.ref(Till, "t").call(Till.sell)
+    (run := sim.client.workflow(order, "o")).start(Discounted(2000))
+    sim.advance(SECOND)
+    assert (run.status().phase, "would arrive changed" in run.status().error) == ("stuck", True)
 
 
 class Invite(pydantic.BaseModel):

@@ -24,6 +24,7 @@ from .._network.access import Token
 from .._network.connection import (EXACT_JSON, NETWORK_SECONDS, Access, Connection, Reply,
                                    TokenFunctionFailed, is_transient)
 from .._values.codecs import JSON, VOID, encode_untyped, from_time_ms, same, seconds
+from .._values.validators import sending
 from .batches import Batches
 from .calls import Address, Call, Caller, segment
 from .misuse import check_not_in_workflow, check_not_own_command
@@ -371,12 +372,12 @@ class AsyncRef(Generic[A]):
         if isinstance(method, str):
             if args:
                 raise TypeError("with a handler's name, pass the arguments by keyword")
-            return await self._post(method, encode_untyped(kwargs, is_sent=True), waits=waits,
+            return await self._post(method, sending(encode_untyped, kwargs, True), waits=waits,
                                     is_typed=False)
         if self._target.declared is None:
             raise TypeError("pass the handler's name, or make the ref from the actor's class")
         handler = self._target.declared.handler(method)
-        reply = await self._post(handler.name, handler.message(args, kwargs),
+        reply = await self._post(handler.name, sending(handler.message, args, kwargs),
                                  is_query=handler.kind == "query", waits=waits,
                                  is_typed=handler.result is not JSON)
         return Observed(handler.result.decode(reply.value), reply.cursor) if waits else reply
@@ -430,7 +431,7 @@ class AsyncRun(Generic[P, R]):
         """Returns whether a run has begun. A repeat with the same input changes nothing, and
         another input is rejected. A cluster below feature level 8 says so only with `reuse_key`,
         and the result is otherwise None."""
-        given = self._workflow._input(args, kwargs)
+        given = sending(self._workflow._input, args, kwargs)
         self._validate("start", given)
         return await self._start("", given)
 
@@ -448,7 +449,7 @@ class AsyncRun(Generic[P, R]):
     async def signal(self, signal: object, *, idempotency_key: str | None = None) -> None:
         """A repeat with the same `idempotency_key` is not queued again."""
         ref = self._ref.options(idempotency_key=idempotency_key)
-        name, value = self._workflow._signal(signal)
+        name, value = sending(self._workflow._signal, signal)
         self._validate(name, value)
         await ref._post(name, value)
 
@@ -473,7 +474,8 @@ class AsyncRun(Generic[P, R]):
 
             await cart.start_and_signal(Add("nut"), customer="ann")
         """
-        given, (name, value) = self._workflow._input(args, kwargs), self._workflow._signal(signal)
+        given = sending(self._workflow._input, args, kwargs)
+        name, value = sending(self._workflow._signal, signal)
         self._validate("start", given)
         self._validate(name, value)
         return await self._start(f".{name}", {"input": given, "signal": value})

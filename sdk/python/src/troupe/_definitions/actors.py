@@ -351,6 +351,7 @@ class Catalog(Protocol):
     name: str
     _known: Types
     _types: dict[str, ActorType]
+    _workflows: dict[str, Any]
 
 
 def target_of(app: Catalog, actor: type) -> ActorType:

@@ -7,6 +7,7 @@ from typing import Any, Concatenate, Generic, NamedTuple, ParamSpec, TypeVar, ov
 
 from .._errors import Error
 from .._values.codecs import VOID, Mismatch, from_time_ms, milliseconds, text, time_ms
+from .._values.validators import sending
 from .actors import ActorType, target_of
 from .app import AppDefinition
 from .workflows import WorkflowType
@@ -172,17 +173,19 @@ class Context:
               *args: P.args, **kwargs: P.kwargs) -> Message:
         """Starts a run of a workflow of this app. If the key is in use, even by a finished run, the
         message becomes a dead letter."""
-        return Message(self._send(workflow.name, key, "start", workflow._input(args, kwargs)))
+        given = sending(workflow._input, args, kwargs)
+        return Message(self._send(workflow.name, key, "start", given))
 
     def start_again(self, workflow: WorkflowType[P, Any], key: str, /,
                     *args: P.args, **kwargs: P.kwargs) -> Message:
         """Like `start` with a client's option `reuse_key`: it replaces a run that has ended. Use
         it for a key that recurs, such as that of a nightly job."""
-        return Message(self._send(workflow.name, key, "start-again", workflow._input(args, kwargs)))
+        given = sending(workflow._input, args, kwargs)
+        return Message(self._send(workflow.name, key, "start-again", given))
 
     def signal(self, workflow: WorkflowType[..., Any], key: str, signal: object) -> Message:
         """Sends a signal to a run."""
-        return Message(self._send(workflow.name, key, *workflow._signal(signal)))
+        return Message(self._send(workflow.name, key, *sending(workflow._signal, signal)))
 
     def cancel(self, workflow: WorkflowType[..., Any], key: str) -> Message:
         """Cancels a run. If it has not started or has ended, the message becomes a dead letter."""

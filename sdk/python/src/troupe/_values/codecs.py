@@ -35,7 +35,7 @@ from .._lazy import lazy
 from . import unset as _unset
 from . import validators
 from .defaults import reads_changing_source, repeats_its_value
-from .exact import ExactForm, SortedFrozenSet, SortedSet, mismatch_of
+from .exact import ExactForm, SortedFrozenSet, SortedSet, is_same, mismatch_of
 from .unstored import Unstored, names_of_fields
 
 REQUIRED: Any = inspect.Parameter.empty
@@ -809,10 +809,19 @@ class Types:
             encoded = record.encode_attributes(check(value))
             if not self._is_one_way and (type(value) is cls or not self._narrows):
                 unstored.check(value, lambda: decode(encoded))
+            if validators.is_sending.get() and validators.has_any(cls):
+                validators.check_unchanged(cls, encoded, lambda: receive(encoded))
             if is_model and not self._is_one_way:
                 if unset := encoded.keys() - value.__pydantic_fields_set__:
                     self._mark_unset(encoded, unset, record.schema)
             return encoded
+
+        def receive(encoded: dict[str, Any]) -> dict[str, Any]:
+            """The fields that a worker's validators would replace, encoded again."""
+            make = validators.once(constructor_of(cls, True), constructor_of(cls, False), False)
+            made = make(sent := record.decode(encoded))
+            return record.encode({name: getattr(made, name) for name, each in sent.items()
+                                  if not is_same(getattr(made, name), each)})
 
         def decode(encoded: dict[str, Any]) -> Any:
             if self._is_strict and (lost := encoded.keys() - {*record.schema, _unset.LISTED}):

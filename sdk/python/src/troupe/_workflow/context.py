@@ -42,7 +42,7 @@ class Engine(Protocol):
     def signal(self, name: str, codec: Codec) -> Step[Any]: ...
     def race(self, steps: Sequence[Any]) -> Awaitable[Step[Any]]: ...
     def shielded(self) -> AbstractContextManager[None]: ...
-    def restart(self, given: dict[str, Any]) -> NoReturn: ...
+    def restart(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NoReturn: ...
 
 
 class Steps:
@@ -247,7 +247,7 @@ class Workflow(Steps):
 
     def restart(self, *args: Any, **kwargs: Any) -> NoReturn:
         """Continues from the start of the function, with this input and an empty journal."""
-        self._engine.restart(self._engine.workflow._input(args, kwargs))
+        self._engine.restart(args, kwargs)
 
 
 current: ContextVar[Workflow | None] = ContextVar("troupe.workflow", default=None)

@@ -32,6 +32,7 @@ class Command(NamedTuple):
     args: tuple[Any, ...]
     kwargs: dict[str, Any]
     result: Codec
+    signal: object = None  # The object of which `kwargs` are the fields.
 
     @staticmethod
     def of(kind: str, app: Catalog, actor: Any, key: str, method: Any, /,
@@ -56,7 +57,7 @@ class Command(NamedTuple):
             kwargs = {field: getattr(message, field) for field in encoded}
         result = JSON._replace(decode=workflow._decode_status) if name == "status" else VOID
         return Command(kind, name, workflow.name, checked_key(key), workflow._runs.handlers[name],
-                       args, kwargs, result)
+                       args, kwargs, result, None if isinstance(message, str) else message)
 
     @property
     def is_read(self) -> bool:

@@ -37,8 +37,9 @@ from typing import Any, NoReturn, cast
 from ..._definitions.workflows import WorkflowType
 from ..._errors import (Cancelled, Reject, RunCancelled, bounded, describe, details, leaves,
                         locate, log, warn_once)
-from ..._values import unstored
+from ..._values import unstored, validators
 from ..._values.codecs import VOID, Codec, Mismatch
+from ..._variables import fresh_context
 from .. import results
 from ..attempts import current as current_attempt
 from ..context import Workflow
@@ -536,10 +537,12 @@ class Function:
                 self._journal.write({"kind": "deliver", "step": number, "peek": True,
                                      "time_ms": self._time_ms, "error": problem})
 
-    def restart(self, given: dict[str, Any]) -> NoReturn:
+    def restart(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NoReturn:
+        given = self.workflow._input(args, kwargs)
         if self._is_running():
             self._refuse_if_cancelled()
             if self._is_open():
+                self._check_sending(self.workflow._input, args, kwargs)
                 self._restart = records.checked({"kind": "restart", "input": given})
                 self._is_restart_shielded = is_shielded.get()
                 if isinstance(task := asyncio.current_task(), Task):
@@ -790,7 +793,10 @@ class Function:
     def stick_in_shield(self, task: Task) -> None:
         """A RunCancelled in this task's shield would undo what the shield has shipped."""
         if self.has_rules_8 and not self._is_ending and (self._is_in_shield or task.is_in_shield):
-            self.end_stuck(_OUTSIDE_SHIELD)
+            self.stick(_OUTSIDE_SHIELD)
+            if self.end and self.is_stuck:  # Another task's step may hide the shield from the node.
+                self.end["can_undo"] = False
+            raise Ended
 
     # Waits.
 
@@ -1023,7 +1029,21 @@ class Function:
                 and (problem := validation.check_message(command.handler, record["params"]))):
             self.end_stuck(f"the arguments of step {self._steps + 1} ({label(record)}) are "
                            f"invalid: {problem}")
+        run = self.workflow._app._workflows.get(command.type)
+        if run and command.handler and self._is_running() and not self._is_refused():
+            if command.signal is None:
+                self._check_sending(command.handler.message, command.args, command.kwargs)
+            else:
+                self._check_sending(run._signal, command.signal)
         return self.start(record, command.result)
+
+    def _check_sending(self, encode: Callable[..., object], *args: Any) -> None:
+        """A run cannot tell an input or signal of another run from JSON."""
+        if self.has_rules_8 and self._steps >= self._journal.recorded_steps:
+            try:
+                fresh_context().run(validators.sending, encode, *args)
+            except Mismatch as error:
+                self.end_stuck(str(error))
 
     def sleep(self, name: str, until: timedelta | datetime) -> LiveStep[None]:
         return self.start(records.sleep(name, until, self._clock()), VOID)

@@ -286,8 +286,8 @@ class Pass:
     def race(self, steps: Sequence[Step[Any]]) -> Awaitable[Step[Any]]:
         return self.wait(list(steps))
 
-    def restart(self, given: dict[str, Any]) -> NoReturn:
-        self.end(Outcome.RESTARTED, given)
+    def restart(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NoReturn:
+        self.end(Outcome.RESTARTED, self.workflow._input(args, kwargs))
 
     def sleep(self, name: str, until: timedelta | datetime) -> Step[None]:
         due = time_ms(until) if isinstance(until, datetime) else self._now_ms + milliseconds(until)
