@@ -26,6 +26,8 @@ export interface RunScope {
   /** The code is starting a timer or I/O. */
   readonly noteResource?: () => void;
   readonly isShielded?: boolean;
+  /** Tells the shields around the code that it has started a step. */
+  readonly noteStep?: () => void;
   /** The function's `w`. */
   readonly workflow?: object;
   readonly attempt?: {

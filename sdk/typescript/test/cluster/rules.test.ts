@@ -714,11 +714,51 @@ for (const [name, begin] of Object.entries(MAILS)) {
   }
 }
 
+const OWN_STEPS: Record<string, Body> = {
+  "its": (w) => plain(w, "ship"),
+  "an inner shield's": (w) => w.shielded(() => plain(w, "ship")),
+};
+for (const [name, begin] of Object.entries(MAILS)) {
+  for (const [whose, ship] of Object.entries(OWN_STEPS)) {
+    test(`a shield that waits for ${name} is stuck if a sleep follows ${whose} step`, async (t) => {
+      const { run, after } = await start(t, async (w) => {
+        await charge(w);
+        const mailed = begin(w);
+        void w.sleep(1000).then(() => w.sleep(DAY_MS));
+        await w.shielded(async () => {
+          await ship(w);
+          await mailed;
+        });
+      }, { mail: "down" });
+      for (const remedy of ["cancel", "cancel", "resume"] as const) {
+        await run[remedy]();
+        assert.deepEqual([await after(MINUTE_MS), done], [STOPPED, ["charge", "ship"]]);
+      }
+    });
+  }
+}
+
+test("a race that was cut short ignores the later rejection of a shielded step", async (t) => {
+  const { run, after } = await start(t, async (w) => {
+    const charged = charge(w);
+    void plain(w, "bill");
+    await w.shielded(async () => {
+      await w.sleep(10_000);
+      await w.race([charged, plain(w, "ship")]);
+    });
+  }, { charge: "lost", bill: "slow", ship: "declined" });
+  await run.cancel();
+  assert.deepEqual([await after(), done], [STOPPED, ["charge", "bill"]]);
+});
+
 /** Each gets a mail that the cancellation stops. */
 const AROUND_A_SHIELD: Record<string, [
   (w: Context, mailed: ReturnType<typeof plain>) => Promise<unknown>, string, string[],
 ]> = {
   "has started no step": [(w, mailed) => w.shielded(() => mailed), CANCELLED, ["refund"]],
+  "has started only a deadline": [
+    (w, mailed) => w.shielded(() => mailed.within(DAY_MS)), CANCELLED, ["refund"],
+  ],
   "follows a RunCancelled": [
     (w, mailed) => w.signal("go").catch(() => w.shielded(async () => {
       await plain(w, "notify");

@@ -162,7 +162,7 @@ export class Execution {
   /** The steps whose outcomes are delivered before any RunCancelled. */
   readonly #inFlight = new Set<LiveStep>();
   /** The shields that have not ended, each with the position at which it began. */
-  readonly #shields = new Set<{ position: number }>();
+  readonly #shields = new Set<{ position: number; hasStep: boolean }>();
   /** The index of the next delivery in the journal. */
   #position = 0;
   /** That of the last delivery. */
@@ -233,7 +233,9 @@ export class Execution {
   /** For its `end`. */
   get repair(): Repair {
     const { repair = { steps: [] } } = this.ending ?? {};
-    const canUndo = this.run.journal.stops || repair.can_undo === true;
+    // Another branch's step may hide the shield from the engine.
+    const canUndo = this.ending?.text !== STOPPED_IN_SHIELD &&
+      (this.run.journal.stops || repair.can_undo === true);
     return { ...repair, can_undo: canUndo && !this.#undoing.hasBegun };
   }
 
@@ -277,8 +279,8 @@ export class Execution {
 
   /** A RunCancelled in a shield would be its first, and could undo the run after a shipment. */
   get #mustStickInShield(): boolean {
-    return this.hasRules8 && this.#isInShield && this.#cancellations === 0 &&
-      !this.run.journal.undoneAt;
+    return this.hasRules8 && this.#cancellations === 0 && !this.run.journal.undoneAt &&
+      (this.#isInShield || [...this.#shields].some(({ hasStep }) => hasStep));
   }
 
   /** Begins the next slice, or returns false if the execution must wait. */
@@ -460,6 +462,7 @@ export class Execution {
     if (mayAct && (isShielded || !this.#isStopping) && !this.#failAgain()) {
       const step = this.record(plan, isShielded);
       if (!isDeadline) this.#isInShield = isShielded;
+      if (!isDeadline) currentScope()?.noteStep?.();
       if (step.kind === "child" && step.entry && this.run.journal.isStrict) this.#undoing.own(step);
       if (!this.#finder && !isDeadline) this.run.code.probe?.noteStart(step);
       return step;
@@ -582,10 +585,15 @@ export class Execution {
   async shielded(scope: () => unknown): Promise<unknown> {
     if (typeof scope !== "function") throw new TypeError("w.shielded needs a function");
     if (!this.#mayAct()) return never();
-    const shield = { position: this.#position };
+    const shield = { position: this.#position, hasStep: false };
+    const outer = currentScope();
+    const noteStep = (): void => {
+      if (!shield.hasStep) outer?.noteStep?.();
+      shield.hasStep = true;
+    };
     this.#shields.add(shield);
     try {
-      return await origin.run({ ...this.#scope, isShielded: true }, scope);
+      return await origin.run({ ...this.#scope, isShielded: true, noteStep }, scope);
     } finally {
       this.#shields.delete(shield);
     }
@@ -823,7 +831,7 @@ export class Execution {
 
   /** Whether a shield has ended only because a RunCancelled has reached it, as in a promise. */
   *#wasCancelledInShield(): Generator<void, boolean> {
-    if (this.#cancellations === 0 || !this.#isInShield) return false;
+    if (this.#cancellations === 0 || !this.steps.some((step) => step.isShielded)) return false;
     const replica = yield* rehearse(this);
     const open = new Set([...this.#shields].map(({ position }) => position));
     return replica.hasStalled && replica.#mustStickInShield &&

@@ -133,10 +133,11 @@ export class Waits {
   resolve(step: LiveStep, onlyRaces: boolean): void {
     for (const wait of step.waits) {
       if (onlyRaces && !wait.isRace) continue;
-      // The first step to end decides a race, even if a cancellation has cut it short.
-      if (step.execution.hasRules8 && wait.steps.some(isCut)) continue;
       this.remove(wait);
-      wait.resolve(wait.steps.indexOf(step));
+      // The first step to end decides a race, even if a cancellation has cut it short.
+      const cut = step.execution.hasRules8 && wait.steps.find(isCut);
+      if (cut) this.add({ ...wait, steps: [cut] });
+      else wait.resolve(wait.steps.indexOf(step));
     }
   }
 
