@@ -1,7 +1,7 @@
 // Real nodes and workers on free loopback ports, with data in a temporary directory.
 
 import { randomInt } from "node:crypto";
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtemp, readFile, rm } from "node:fs/promises";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -62,7 +62,16 @@ async function isReady(endpoint: string): Promise<boolean> {
 
 interface ListedApp {
   name: string;
+  newest_version: number;
+  pinned_version: number;
+  stopped: boolean;
   shards: { leads: boolean; node: number }[];
+}
+
+/** Whether a worker of this version has yet to make it active. */
+function isActivating(app: ListedApp, version: number): boolean {
+  const standsBy = app.stopped || (app.pinned_version > 0 && app.pinned_version < version);
+  return app.newest_version < version && !standsBy;
 }
 
 /** None if the node does not respond. */
@@ -133,8 +142,9 @@ export class TestCluster {
   }
 
   /**
-   * Runs a script that calls `app.run()`, and resolves when it has registered its app. `execArgv`
-   * are flags for Node.js, such as `["--import", "tsx"]`.
+   * Runs a script that calls `app.run()`, and resolves when it has registered its app, and its
+   * version is active unless it stands by. `execArgv` are flags for Node.js, such as
+   * `["--import", "tsx"]`.
    */
   async startWorker(
     script: string | URL,
@@ -156,12 +166,28 @@ export class TestCluster {
         ...env,
       },
       timeoutMs: this.#timeoutMs,
-      // Removing the file makes a restart wait for a new one.
-      isReady: () => rm(readyFile).then(() => true, () => false),
+      isReady: () => this.#takeReadiness(readyFile),
     });
     this.#workers.push(worker);
     await worker.restart();
     return worker;
+  }
+
+  /** A run that starts before the activation has committed would get the earlier version. */
+  async #takeReadiness(file: string): Promise<boolean> {
+    const text = await readFile(file, "utf8").catch(() => {});
+    if (text === undefined) return false;
+    // That of an earlier SDK is empty.
+    const { app, version = 1 } = JSON.parse(text || "{}") as { app?: string; version?: number };
+    for (const endpoint of version > 1 ? this.endpoints : []) {
+      // A cluster that the flag --auth has locked does not show its apps.
+      const apps = await listApps(endpoint, this.#accounts.token).catch(() => []);
+      const found = apps.find(({ name }) => name === app);
+      if (found && isActivating(found, version)) return false;
+      if (found) break;
+    }
+    await rm(file); // A restart waits for a new one.
+    return true;
   }
 
   client(app: string, options: ClientOptions = {}): Client {

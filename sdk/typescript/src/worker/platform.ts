@@ -1,7 +1,7 @@
 // What a worker needs from its process. A simulation replaces it.
 
 import { randomBytes } from "node:crypto";
-import { writeFileSync } from "node:fs";
+import { renameSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { Worker as Thread } from "node:worker_threads";
 import { type Clock, realClock } from "../clock.js";
@@ -24,7 +24,8 @@ export interface Platform {
   /** The current handler waits for this response. */
   waitForCluster?<T>(response: Promise<T>): Promise<T>;
   /** The worker has registered. Returns the function to call when it has stopped. */
-  serve(leases: LeaseList, log: Logger): () => Promise<unknown>;
+  serve(leases: LeaseList, log: Logger, app: { name: string; version: number }):
+    () => Promise<unknown>;
 }
 
 export const realPlatform: Platform = {
@@ -34,8 +35,13 @@ export const realPlatform: Platform = {
   newLeaseList: () => new LeaseList(),
   connect: (endpoint, authority) => new Connections(endpoint, authority),
   defer: (task) => void setImmediate(task),
-  serve({ memory }, log) {
-    if (process.env.TROUPE_READY_FILE) writeFileSync(process.env.TROUPE_READY_FILE, "");
+  serve({ memory }, log, { name, version }) {
+    const readyFile = process.env.TROUPE_READY_FILE;
+    if (readyFile) {
+      const draft = `${readyFile}.${this.newName()}`; // No reader sees it empty.
+      writeFileSync(draft, JSON.stringify({ app: name, version }));
+      renameSync(draft, readyFile);
+    }
     const findsLine = process.env.TROUPE_BLOCKING_LINE === "1";
     const workerData = { memory, ownFolder: OWN_FOLDER, findsLine };
     const thread = new Thread(LEASE_SCRIPT, { eval: true, workerData, execArgv: [] });

@@ -236,7 +236,7 @@ export class Worker {
     let stopServing: (() => Promise<unknown>) | undefined;
     try {
       this.#log.info(`troupe: serving ${this.#program.name}, version ${this.#program.version}`);
-      stopServing = this.#platform.serve(this.#leases, this.#log);
+      stopServing = this.#platform.serve(this.#leases, this.#log, this.#program);
       this.#awaitRenewal();
       this.#leases.replace(this.#link.destination, []);
       this.#schedule();

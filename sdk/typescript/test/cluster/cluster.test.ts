@@ -1,6 +1,7 @@
 // The client, the worker and the test fixture against real nodes. TROUPED names the server.
 
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { TestCluster } from "troupe/testing";
 import { Account, Transfer } from "./bank.js";
@@ -15,6 +16,23 @@ test("a search for the leader reports that it is forbidden", async (t) => {
   const cluster = await TestCluster.start({ nodes: 1, flags });
   t.after(() => cluster.stop());
   await assert.rejects(cluster.leader("bank"), /auth: true/);
+});
+
+test("startWorker waits for an activation, but not for a worker that stands by", async (t) => {
+  const cluster = await TestCluster.start({ nodes: 1 });
+  t.after(() => cluster.stop());
+  const [endpoint = ""] = cluster.endpoints;
+  const start = async (env: NodeJS.ProcessEnv): Promise<unknown> => {
+    await cluster.startWorker(new URL("version-app.js", import.meta.url), { env });
+    const response = await fetch(`${endpoint}/admin/v1/apps`);
+    return (await response.json() as { apps: { version: number }[] }).apps[0]?.version;
+  };
+  assert.equal(await start({ VERSION: "1" }), 1);
+  assert.equal(await start({ VERSION: "2", IS_SLOW: "1" }), 2);
+  assert.equal(await start({ VERSION: "3" }), 3);
+  execFileSync(process.env.TROUPECTL ?? "troupectl",
+    ["--endpoints", new URL(endpoint).host, "group", "pin", "versions", "3"]);
+  assert.equal(await start({ VERSION: "4" }), 3);
 });
 
 test("an app on three nodes", async (t) => {
