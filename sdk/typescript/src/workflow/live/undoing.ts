@@ -212,7 +212,7 @@ export class Undoing {
         "because other work may depend on it; await that branch, or make it a child");
     }
     const { cancelOrder } = this.execution.run.journal;
-    if (cancelOrder > 0 && !this.#hasReportedFailures) {
+    if (cancelOrder > 0 && !this.isFailing && !this.#hasReportedFailures) {
       this.#hasReportedFailures = true;
       for (const step of this.execution.steps) reportUnreadFailure(step, cancelOrder);
     }

@@ -16,6 +16,7 @@ class GivenUp:
         self._cancelled: list[LiveStep[Any]] = []  # Until they have ended, and been reported.
         self._doubtful: list[LiveStep[Any]] = []  # They count if their outcome is unknown.
         self._drained: list[LiveStep[Any]] = []  # Delivered only because of a cancellation.
+        self._is_kept = False  # The run has completed or restarted.
         self._readers: dict[LiveStep[Any], set[Any]] = {}  # The tasks, if a step can be undone.
         self._stranded: dict[LiveStep[Any], str] = {}  # With the reason to doubt that it may stay.
 
@@ -69,6 +70,7 @@ class GivenUp:
         """The run has ended without undoing these. A task that the function has given up on may
         have acted on one, and a task that has caught the cancellation may have told the function.
         So only an operator can tell whether they must be undone."""
+        self._is_kept = True
         known: dict[Any, bool] = {}
         for step in steps:
             if step._state != "completed" or step not in self._readers:
@@ -93,7 +95,7 @@ class GivenUp:
                     and not (step._undos or step._reports("held"))):
                 yield step, f"{step} was cancelled but has completed, and has no undo step"
         drained, self._drained = self._drained, []
-        for step in drained:
+        for step in drained if self._is_kept else ():
             entry = step._entry  # A cancellation is meant to fail children, and to end retries.
             is_stopped = entry.position > cancel_position and (
                 step._state == "uncertain" or entry.record["do"] == "child")
