@@ -195,6 +195,9 @@ test_generated() {
     --without step call
   count_command run_generated --language python typescript cpp --parts 3 --troubles 1 \
     --without step call call_undo --program 'parallel(child(step_undo), step)'
+  count_command run_generated --language python typescript cpp --troubles 2 --commands cancel \
+    --program 'unawaited(call), step' --program 'catch(step_undo), step_undo' \
+    --program 'race(step, call)'
   count_command run_generated --language python --seeds 1..10
   count_command run_generated --language typescript --seeds 1..10
   count_command run_generated --language cpp --seeds 1..50

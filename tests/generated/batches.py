@@ -252,19 +252,32 @@ class Batch:
                 self.ledgers[index].looks[-1].letters.add(number)
 
 
+def stuck_anew_at(ledger: Ledger, run: int) -> float:
+    """When its status last named another effect to repair, such as one whose retry is too late."""
+    first_named: dict[int, float] = {}
+    for look in [each for each in ledger.looks if each.phase(run) == "stuck"]:
+        for step in look.statuses[run]["waiting_for"]:
+            if step["kind"] == "effect":
+                first_named.setdefault(step["number"], look.time)
+    return max(first_named.values(), default=0)
+
+
 def remedies(ledger: Ledger) -> list[tuple[str, int]]:
     """The operator resumes a stuck run, and cancels and then terminates it if nothing changes.
-    Different commands would race with each other, so a round has only the mildest."""
+    Commands must not race: a round has only the mildest, and none that reaches a run twice."""
     due: dict[int, list[tuple[str, int]]] = defaultdict(list)
     progress = max([each.began for each in ledger.entries]
                    + [*ledger.seen.values(), *ledger.events.values(), 0])
     for run in ledger.runs:
+        changed = max(progress, stuck_anew_at(ledger, run))
         tried = [each.name for each in ledger.commands
                  if each.run == run and each.time % ROUND_MS < TICK_MS
-                 and each.time // ROUND_MS > progress // ROUND_MS]
+                 and each.time // ROUND_MS > changed // ROUND_MS]
         names = ["resume", "cancel", "terminate"]
         for name in tried:
             names = names[1:] if [name] == names[:1] else names
         if ledger.phase(run) == "stuck" and names:
             due[len(names)].append((names[0], run))
-    return due[max(due, default=0)]
+    mildest = due[max(due, default=0)]
+    return [(name, run) for name, run in mildest if name == "resume"
+            or not any((name, above) in mildest for above in ledger.lineage(run)[1:])]

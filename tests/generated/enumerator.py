@@ -131,7 +131,7 @@ class Enumerator:
             troubles = 0
             while cases:
                 further: dict[Case, int] = {}
-                for ledger in self.try_cases(stages, list(cases)):
+                for ledger in self.try_cases(stages, sorted(cases, key=likeness)):
                     if troubles < self.troubles_max and not ledger.error:
                         further.update(successors(ledger, cases[ledger.case], self.commands))
                 cases, troubles = further, troubles + 1
@@ -151,6 +151,12 @@ class Enumerator:
 
 def troubles_in(case: Case) -> int:
     return len(case.outcomes) + bool(case.order)
+
+
+def likeness(case: Case) -> tuple[list[str], int, str]:
+    """A batch lasts as long as its slowest case, so cases with the same troubles share one."""
+    order = case.order or Order("", 0, 0)
+    return sorted(outcome for _, outcome in case.outcomes), order.time // ROUND_MS, order.name
 
 
 def is_racy(case: Case) -> bool:

@@ -396,11 +396,14 @@ RULES = [nothing_applies_twice, cancelled_functions_fail, functions_see_only_rej
          accepted_work_is_kept, dead_letters_have_a_cause, responses_are_true]
 
 
-def has_retries_beside_a_bug(ledger: Ledger) -> bool:
-    """A stuck run's effects are retried in C++, and wait in a worker. So an effect may succeed only
-    in C++ if its run stays stuck."""
-    return any(each.kind == "step" and ledger.outcomes.get(each.number) == "exception"
-               and each.run == bug.run for bug in bugs(ledger) for each in actions(ledger))
+def has_retries_while_stuck(ledger: Ledger) -> bool:
+    """A stuck run's effects are retried in C++, and wait in a worker, which needs more repairs."""
+    causes = [each for each in ledger.steps.values()
+              if ledger.outcomes.get(each.number) in ("exception", "no answer")
+              or each.kind == "child" and is_forced(ledger, each.number)]
+    return any(each.kind == "step" and ledger.outcomes.get(each.number) == "exception" and any(
+        other.run == each.run for other in [*bugs(ledger), *set(causes) - {each}])
+        for each in actions(ledger))
 
 
 def summary(ledger: Ledger) -> dict[str, object]:
@@ -423,14 +426,17 @@ def course(ledger: Ledger) -> dict[str, object]:
         "the dead letters": sorted(ledger.looks[-1].letters)}
 
 
-def compare(ledgers: dict[str, Ledger]) -> Violations:
-    """The ledgers of one case, by language."""
-    may_differ = "cpp" in ledgers and has_retries_beside_a_bug(ledgers["cpp"])
-    if may_differ and ledgers["cpp"].case.order:  # It would come at different points.
-        return
-    summaries = {language: summary(each) | ({} if may_differ else course(each))
-                 for language, each in ledgers.items()}
+def _differences(summaries: dict[str, dict[str, object]]) -> Violations:
     first, *others = summaries.values()
     for part in [part for part in first if any(each[part] != first[part] for each in others)][:1]:
         yield Violation(f"the languages differ in {part}", detail=", ".join(
             f"{each[part]} in {language}" for language, each in summaries.items()))
+
+
+def compare(ledgers: dict[str, Ledger]) -> Violations:
+    """The ledgers of one case, by language."""
+    if len(ledgers) > 1 and "cpp" in ledgers and has_retries_while_stuck(ledgers["cpp"]):
+        if not ledgers["cpp"].case.order:  # A command would come at different points.
+            yield from _differences({name: summary(each) for name, each in ledgers.items()})
+        ledgers = {name: each for name, each in ledgers.items() if name != "cpp"}
+    yield from _differences({name: summary(each) | course(each) for name, each in ledgers.items()})

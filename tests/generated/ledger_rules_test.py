@@ -23,7 +23,7 @@ def ledger_of(program, history, outcomes=(), order=None):
                 ledger.seen[int(step), what] = now
             case ["run", run, *event]:
                 ledger.events[int(run), " ".join(event)] = now
-            case ["cancel" | "terminate" | "resume" as name, run, *rejected]:
+            case ["cancel" | "terminate" | "delete" | "resume" as name, run, *rejected]:
                 ledger.commands.append(Command(name, int(run), now, not rejected))
             case ["look", *words]:
                 phases = [each for each in words if each[0] != "+"]
@@ -114,6 +114,14 @@ class PlantedFaults(unittest.TestCase):
                 ("a function gets an unknown exception", "run 0 catches bug; " + repaired)]:
             self.finds("rule 2: " + what, "catch(step)", stuck + "{}", repaired, wrong)
 
+    def test_a_bug_outside_a_shield_that_only_terminate_ends(self):
+        history = ("wait 1; 1 ok; see 1 timeout; run 0 throws timeout; look stuck; cancel 0; "
+                   "look stuck; terminate 0; look failed")
+        self.assertEqual(ledger_rules.check(ledger_of("shield(deadline(step))", history)), [])
+        found = ledger_rules.check(ledger_of("deadline(step)", history))
+        self.assertEqual([each.what for each in found],
+                         ["rule 2: neither resume nor cancel ends a stuck run"])
+
     def test_a_missing_refund(self):
         self.finds("rule 3: a run fails, and a registered undo step has not run",
                    "step_undo, step", REJECTED + "; {}",
@@ -151,6 +159,17 @@ class PlantedFaults(unittest.TestCase):
         self.finds("rule 4: a step begins after it was given up or cancelled",
                    "catch(deadline(step))", "wait 1; 1 error; run 0 catches timeout; {}; "
                    "look completed +letter", "1 error; run 0 returns", "run 0 returns; 1 error")
+
+    def test_a_retry_after_the_deletion_of_an_unfinished_run(self):
+        self.finds("rule 4: a step begins after it was given up or cancelled",
+                   "unawaited(step), step", "start 1; 1 error; do 2; {}; 1 ok; look absent",
+                   "run 0 returns; delete 0", "delete 0", order=Order("delete", 0, 500))
+
+    def test_a_retry_in_a_completed_child_after_its_parent_has_failed(self):
+        self.finds("rule 4: a step begins after it was given up or cancelled",
+                   "child(unawaited(step)), step", "wait 1; start 2; 2 error; run 1 returns; "
+                   "see 1 ok; wait 3; 3 error; cancel 0; {}; look failed failed",
+                   "2 ok; run 0 throws cancelled", "run 0 throws cancelled; 2 ok", order=CANCELS)
 
     def test_a_shipment_with_a_lost_response_before_a_refund(self):
         self.finds("rule 4: work is both shipped and refunded without a trace",
@@ -251,6 +270,16 @@ class PlantedFaults(unittest.TestCase):
                          ["the languages differ in the dead letters"])
         del ledgers["c"]
         self.assertEqual(list(ledger_rules.compare(ledgers)), [])
+
+    def test_retries_in_a_stuck_run_excuse_no_other_ending(self):
+        def differences(ending):
+            history = "wait 1; 1 lost; see 1 timeout; run 0 throws timeout; cancel 0; look "
+            return [each.what for each in ledger_rules.compare({
+                language: ledger_of("deadline(step)", history + end, ((1, "exception"),))
+                for language, end in [("python", "failed"), ("cpp", ending)]})]
+
+        self.assertEqual(differences("failed +letter"), [])
+        self.assertEqual(differences("completed"), ["the languages differ in the last phases"])
 
 
 class Enumeration(unittest.TestCase):

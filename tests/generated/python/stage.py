@@ -4,6 +4,7 @@ The explorer has no operator or proxy, so this file uses private members for the
 """
 
 import asyncio
+import gc
 import json
 import logging
 import os
@@ -143,6 +144,7 @@ class Stage:
 
 
 logging.getLogger("troupe").disabled = True  # The failing attempts would fill the log.
+gc.set_threshold(100_000)  # Each collection would visit the hundreds of types of a batch.
 stage = None
 while job := link.read():
     types = job["program"].get("further_types")
