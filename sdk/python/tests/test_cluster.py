@@ -150,6 +150,24 @@ def test_a_worker_and_a_client_sign_in_over_tls(tmp_path):
             add(timeout=timedelta(seconds=1))
 
 
+def test_a_later_version_starts_on_a_cluster_that_hides_its_apps(tmp_path):
+    script = tmp_path / "later.py"
+    script.write_text(
+        "import troupe\napp = troupe.App('later', version=2)\n"
+        "@app.workflow\nasync def idle(w: troupe.Workflow) -> int:\n    return w.version\n"
+        "app.run()\n")
+    flags = ["--auth", "--auth-token-key", base64.b64encode(os.urandom(32)).decode(),
+             "--auth-identity-key", "Troupe-Server", "--auth-identity-value", os.urandom(16).hex()]
+    with Cluster(1, flags=flags) as cluster:
+        url = f"http://{cluster.endpoints[0]}"
+        urllib.request.urlopen(f"{url}/nacos/v1/auth/users/admin", b"password=open-sesame").close()
+        cluster.start_worker(script, env={"TROUPE_USER": "nacos", "TROUPE_PASSWORD": "open-sesame"})
+        with troupe.Client(endpoints=url, user="nacos", password="open-sesame") as client:
+            idle = client.ref("later/idle", "a")
+            idle.call("start")
+            assert wait_until(lambda: idle.call("status").get("result")) == 2
+
+
 def test_a_node_behind_a_script_can_be_killed_and_stopped(tmp_path):
     script = tmp_path / "wrapper"
     script.write_text(f'#!/bin/sh\n"{os.environ["TROUPED"]}" "$@"\nexit\n')

@@ -207,9 +207,11 @@ class Cluster:
         worker = json.loads(file.read_bytes() or "{}")  # That of an earlier SDK is empty.
         if worker.get("version", 1) > 1:
             name = worker["app"]
-            app = next((apps[name] for apps in self._list_apps() if name in apps), None)
-            if app and _is_activating(app, worker["version"]):
-                return False
+            # A cluster that the flag --auth has locked does not show its apps.
+            with contextlib.suppress(urllib.error.HTTPError):
+                app = next((apps[name] for apps in self._list_apps() if name in apps), None)
+                if app and _is_activating(app, worker["version"]):
+                    return False
         file.unlink()
         return True
 
