@@ -1,5 +1,7 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(bank LANGUAGES CXX)
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 find_package(troupe 0.1 REQUIRED COMPONENTS server_core)
 add_executable(bank main.cpp)
 target_link_libraries(bank PRIVATE troupe::server_core)

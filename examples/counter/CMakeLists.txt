@@ -1,5 +1,7 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(counter LANGUAGES CXX)
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 find_package(troupe 0.5 REQUIRED)
 add_executable(counter main.cpp)
 target_link_libraries(counter PRIVATE troupe::replication)

@@ -1,7 +1,9 @@
 # A template for an app: copy this folder and rename things. It builds against the installed
 # package, or against a git repository with -DTROUPE_GIT=URL -DTROUPE_COMMIT=TAG.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(shop LANGUAGES CXX)
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
 if(TROUPE_GIT)
   set(TROUPE_COMMIT main CACHE STRING "The branch, tag or commit of Troupe")

@@ -1,5 +1,7 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(sql LANGUAGES CXX)
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 find_package(troupe 0.5 REQUIRED COMPONENTS server_core)
 # Statically, so that every node with this program has the same SQLite. Debian: libsqlite3-dev.
 find_library(SQLITE libsqlite3.a REQUIRED)

@@ -1,5 +1,7 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(trips LANGUAGES CXX)
+set(CMAKE_CXX_STANDARD 23)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 find_package(troupe 0.1 REQUIRED COMPONENTS server_core)
 find_package(CURL REQUIRED)
 add_executable(trips main.cpp)
