@@ -11,7 +11,7 @@ import new_files
 
 PASSED = ".ci/passed"
 # A change to one of these can cause a finding in any file.
-SETTINGS = {".clang-tidy", "scripts/lint/suppressed_warnings.txt", "scripts/lint/tools.py"}
+SETTINGS = {".clang-tidy", "scripts/lint/tools.py"}
 
 
 def git(root: pathlib.Path, *arguments: str) -> str:

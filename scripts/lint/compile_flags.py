@@ -1,16 +1,25 @@
 """The compiler flags of a C++ file, from the compile database. The database lists unity units
 (cmake/Folder.cmake) but no headers or newer files; those get the flags of a nearby source."""
 
+import functools
 import json
 import os
 import pathlib
 import re
 import shlex
+import subprocess
 
 Flags = list[str]
 UNIT_INCLUDES = re.compile(r'^#include "(.+\.cpp)"', re.M)
 # The flags that affect parsing. Precompiled headers are dropped: they are in GCC's format.
 KEPT = ("-D", "-I", "-isystem", "-std=")
+
+
+@functools.cache
+def standard_library() -> str:
+    """The flag that gives Clang the headers of the g++ on the PATH, as in cmake/Clang.cmake."""
+    libgcc = subprocess.check_output(["g++", "-print-file-name=libgcc.a"], text=True)
+    return f"--gcc-install-dir={pathlib.Path(libgcc.strip()).resolve().parent}"
 
 
 def kept(command: str) -> Flags:

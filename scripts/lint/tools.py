@@ -12,7 +12,6 @@ import compile_flags
 import units
 
 NPM = pathlib.Path(__file__).resolve().parent / "npm"
-SUPPRESSED_WARNINGS = NPM.parent / "suppressed_warnings.txt"
 LINE_CHARACTERS_MAX = 100
 # clang-tidy over CAF or Beast takes a processor and up to 2 GiB.
 CLANG_TIDY_AT_A_TIME = 2
@@ -90,8 +89,7 @@ def clang_tidy_unit(root: pathlib.Path, unit: units.Unit,
                               f"--checks={checks}",
                               f"--header-filter=^{re.escape(str(root))}/({judged})$", str(source),
                               "--", *flags, "-Wall", "-Wextra", f"-I{root}", f"-I{include}",
-                              "-ferror-limit=0",
-                              f"--warning-suppression-mappings={SUPPRESSED_WARNINGS}"])
+                              "-ferror-limit=0", compile_flags.standard_library()])
     if "[clang-diagnostic-error" in output and len(paths) > 1:
         with_errors = {os.path.relpath(root / file, root) for file in COMPILE_ERROR.findall(output)}
         return "".join(clang_tidy_unit(root, part, known, include)

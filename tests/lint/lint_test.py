@@ -4,12 +4,14 @@
 import contextlib
 import io
 import json
+import os
 import pathlib
 import shutil
 import subprocess
 import sys
 import tempfile
 import unittest
+import unittest.mock
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "scripts/lint"))
@@ -41,7 +43,7 @@ class TreeTest(unittest.TestCase):
         return path
 
     def put_database(self, *sources):
-        command = f"c++ -DSEEN -I{self.root} -isystem /usr/include/x -O2 -std=c++20 -o x -c x.cpp"
+        command = f"c++ -DSEEN -I{self.root} -isystem /usr/include/x -O2 -std=c++23 -o x -c x.cpp"
         self.put("build/release/compile_commands.json", json.dumps(
             [{"file": str(self.root / source), "command": command} for source in sources]))
 
@@ -126,7 +128,7 @@ class FlagsTest(TreeTest):
         unit = self.put("build/release/http_0.cpp", '#include "http/a.cpp"\n')
         self.put_database(unit)
         known = compile_flags.database(self.root, self.root / "build/release")
-        flags = ["-DSEEN", f"-I{self.root}", "-isystem/usr/include/x", "-std=c++20"]
+        flags = ["-DSEEN", f"-I{self.root}", "-isystem/usr/include/x", "-std=c++23"]
         self.assertEqual(known, {"http/a.cpp": flags})
         self.assertEqual(compile_flags.flags_of("http/new.cpp", known), flags)
 
@@ -196,6 +198,15 @@ class ToolsTest(TreeTest):
         self.assertIn("raft/b.cpp:3", found)
         self.assertIn("raft/c.cpp:1", found)
         self.assertNotIn("redefinition", found)
+
+    @unittest.skipUnless(shutil.which("clang-tidy-22"), "no clang-tidy-22")
+    def test_clang_tidy_has_the_standard_library_of_cpp23(self) -> None:
+        self.put(".clang-tidy", "Checks: bugprone-integer-division\n")
+        # Without this, Clang's configuration file may name a newer library.
+        self.enterContext(unittest.mock.patch.dict(os.environ, CLANG_NO_DEFAULT_CONFIG="1"))
+        self.put_database("raft/a.cpp")
+        self.put("raft/a.cpp", "#include <version>\nint since = __cpp_lib_ranges_to_container;\n")
+        self.assertEqual(tools.clang_tidy(self.root, ["raft/a.cpp"]), "")
 
     @unittest.skipUnless(HAS_NPM_PACKAGES, "no eslint")
     def test_eslint_finds_a_name_that_does_not_exist(self):
