@@ -73,8 +73,46 @@ install_packages() {
     { say "$output" >&2 && return 1; }
 }
 
-# Whether the system has what a build needs, or install_packages can add it.
+# check_version NAME OLDEST COMMAND…: prints what is needed, unless COMMAND prints a version from
+# OLDEST on.
+check_version() {
+  local found
+  found=$("${@:3}" 2>/dev/null | awk 'match($0, /[0-9][0-9.]*/) {
+    print substr($0, RSTART, RLENGTH); exit }')
+  printf '%s\n' "$2" "${found:-0}" | sort --version-sort --check=quiet ||
+    say "  $1 $2 or later: $3 ${found:+has version }${found:-was not found}"
+}
+
+# missing_tools TOOL…: Debian 12 and 13 have none of these versions, so no list names them.
+missing_tools() {
+  local tool
+  for tool in "$@"; do
+    case $tool in
+      g++) check_version GCC 16 ${CXX:-g++} -dumpversion ;;
+      cmake) check_version CMake 4.4 cmake --version ;;
+      python3) check_version Python 3.15 python3 --version ;;
+      node) check_version Node.js 26 node --version ;;
+    esac
+  done
+}
+
+# require_tools TOOL…
+require_tools() {
+  local missing
+  missing=$(missing_tools "$@")
+  [ -z "$missing" ] || die "These tools are missing from the PATH:
+$missing
+Install them, or use the portable build: delete build/, and run TROUPE_PORTABLE=1 ./run build."
+}
+
+# Whether the system has what ./run and ./test need, or install_packages can add it.
 is_system_suitable() (
+  missing=$(missing_tools g++ cmake python3 node)
+  if [ -n "$missing" ]; then
+    printf '%s\n' "Using the portable build, because these tools are missing from the PATH:" \
+      "$missing" >&2
+    return 1
+  fi
   is_supported_system && can_become_root && return
   probe=$(mktemp -d)
   trap 'rm -rf "$probe"' EXIT
@@ -92,7 +130,7 @@ install_toolchain() {
   [ "$wanted" = "${used:-$wanted}" ] ||
     die "build/ was built as with TROUPE_PORTABLE=$used; delete it, or use another checkout"
   [ -n "$wanted" ] || is_system_suitable || wanted=1
-  if [ "$wanted" = 1 ]; then install_portable; else install_packages; fi
+  if [ "$wanted" = 1 ]; then install_portable; else require_tools g++ cmake && install_packages; fi
 }
 
 # install_packages_for COMMAND LIST: when there is no such command yet, from wherever.

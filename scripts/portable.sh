@@ -14,7 +14,7 @@ is_portable() { [ -d "$PORTABLE" ]; }
 # The Debian packages that packages-portable.txt replaces.
 replaced_packages() {
   local list
-  for list in packages{,-unit,-sdk,-npm,-deb}.txt; do package_names "$list"; done
+  for list in packages{,-unit,-sdk,-deb}.txt; do package_names "$list"; done
   printf '%s\n' openssl procps
 }
 

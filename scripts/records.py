@@ -44,13 +44,15 @@ def output_of(*command: str) -> str:
 
 
 def conditions() -> str:
-    """The inputs from outside the checkout: libraries, variables and released programs."""
+    """The inputs from outside the checkout: libraries, tools, variables and released programs."""
     packages = re.findall(r"^\w\S+", select_tests.text_of("scripts/packages.txt"), re.M)
     settings = {name: value for name, value in os.environ.items() if SETTINGS.fullmatch(name)}
     releases = runpy.run_path(str(ROOT / "tests/process/programs.py"))["released_programs"]()
     files = [(str(path), os.path.getmtime(path)) for path in (*settings.values(), *releases)
              if os.path.isfile(path)]
-    return repr((output_of("dpkg-query", "-W", *packages), sorted(settings.items()), sorted(files)))
+    tools = [output_of(tool, "--version") for tool in ("g++", "cmake", "python3", "node")]
+    return repr((output_of("dpkg-query", "-W", *packages), tools, sorted(settings.items()),
+                 sorted(files)))
 
 
 @functools.cache

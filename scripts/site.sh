@@ -4,8 +4,8 @@
 SITE=build/site/html
 
 build_site() {
+  require_tools python3 node
   install_packages packages-site.txt
-  install_packages_for npm packages-npm.txt
   python3 scripts/site/build_site.py
 }
 

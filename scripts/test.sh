@@ -143,7 +143,6 @@ build_for_process_tests() {
 prepare_process_tests() {
   install_packages packages-process.txt
   if [ "$*" != "$QUICK_PROCESS_TESTS" ]; then
-    install_packages_for npm packages-npm.txt
     install_packages_for chromedriver packages-console.txt
     unpack_package_for promtool promtool prometheus
     unpack_package_for prometheus prometheus
@@ -271,6 +270,9 @@ in_minimal_tree() {
   if [ "$(id -u)" -ne 0 ]; then
     skip "$1" "creating its tree needs root"
     return
+  elif ! command -v micromamba >/dev/null; then
+    skip "$1" "micromamba is not installed"
+    return
   fi
   install_packages packages-tree.txt
   count_command tests/install/minimal_tree.sh "$@"
@@ -278,10 +280,4 @@ in_minimal_tree() {
 
 test_debian13() { in_minimal_tree debian13 "$@"; }
 
-test_portable() {
-  if ! command -v micromamba >/dev/null; then
-    skip portable "micromamba is not installed"
-    return
-  fi
-  in_minimal_tree portable "$@"
-}
+test_portable() { in_minimal_tree portable "$@"; }

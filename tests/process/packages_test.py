@@ -38,7 +38,9 @@ class PackagesTest(unittest.TestCase):
 
 class ToolchainTest(unittest.TestCase):
     FAKES = """. scripts/say.sh; . scripts/packages.sh
-    is_supported_system() { false; }; can_become_root() { false; }; cmake() { false; }
+    is_supported_system() { false; }; can_become_root() { false; }
+    g++() { echo 16; }; python3() { echo Python 3.15.0; }; node() { echo v26.0.0; }
+    cmake() { echo cmake version 4.4.0; [ "$1" = --version ] || [ -n "${HAS_LIBRARIES:-}" ]; }
     install_packages() { echo system; }; install_portable() { echo portable; }
     """
     DEBIAN = "is_supported_system() { true; };"
@@ -56,11 +58,26 @@ class ToolchainTest(unittest.TestCase):
 
     def test_the_portable_build_is_used_if_requested_or_libraries_are_missing(self) -> None:
         for setup, chosen in ((self.DEBIAN + self.SUDO, "system"), (self.DEBIAN, "portable"),
-                              (self.SUDO, "portable"), ("cmake() { true; };", "system"),
+                              (self.SUDO, "portable"), ("HAS_LIBRARIES=1", "system"),
                               ("TROUPE_PORTABLE=0", "system"),
                               (self.DEBIAN + self.SUDO + "TROUPE_PORTABLE=1", "portable")):
             self.assertEqual(self.shell(f"{setup} install_toolchain"), chosen, setup)
         self.assertIn("0 or 1", self.shell("TROUPE_PORTABLE=yes install_toolchain", 1))
+
+    def test_a_missing_or_old_tool_is_named_and_selects_the_portable_build(self) -> None:
+        for setup, line in (
+                ("g++() { echo 14; };", "GCC 16 or later: g++ has version 14"),
+                ("CXX=absent++", "GCC 16 or later: absent++ was not found"),
+                ("cmake() { echo version 4.3.9; };", "CMake 4.4 or later: cmake has version 4.3.9"),
+                ("python3() { echo 3.9.2; };", "Python 3.15 or later: python3 has version 3.9.2"),
+                ("node() { echo v20.19.2; };", "Node.js 26 or later: node has version 20.19.2")):
+            printed = self.shell(f"{self.DEBIAN} {self.SUDO} {setup} install_toolchain")
+            self.assertEqual(printed.splitlines()[1:], [f"  {line}", "portable"])
+
+    def test_a_build_with_the_systems_libraries_needs_only_a_new_compiler_and_cmake(self) -> None:
+        build = "TROUPE_PORTABLE=0 install_toolchain"
+        self.assertEqual(self.shell(f"node() {{ false; }}; {build}"), "system")
+        self.assertIn("GCC 16", self.shell(f"g++() {{ echo 12; }}; {build}", 1))
 
     def test_a_checkout_keeps_the_toolchain_of_its_first_build(self) -> None:
         (self.root / "build/release").mkdir(parents=True)
@@ -74,7 +91,7 @@ class ToolchainTest(unittest.TestCase):
     def test_the_portable_build_installs_and_links_jemalloc_only_on_x86_64(self) -> None:
         (self.root / "scripts").symlink_to(ROOT / "scripts")
         (self.root / "CMakeLists.txt").write_text(
-            'cmake_minimum_required(VERSION 3.25)\nproject(probe NONE)\n'
+            'cmake_minimum_required(VERSION 4.4)\nproject(probe NONE)\n'
             'option(TROUPE_JEMALLOC "" ON)\n')
         for machine, is_used in (("x86_64", True), ("aarch64", False)):
             printed = self.shell(f"""set -e; uname() {{ echo {machine}; }}
