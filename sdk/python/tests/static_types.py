@@ -1,6 +1,6 @@
 """Only mypy reads this. It fails if a line with an ignored error has none."""
 
-from typing_extensions import assert_type
+from typing import assert_type
 
 import troupe
 from conformance_app import Counter, Store, double, total

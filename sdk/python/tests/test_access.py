@@ -1,5 +1,6 @@
 """Endpoints, credentials and files: the table shared with troupectl, and replaced files."""
 
+import asyncio
 import json
 import os
 import pathlib
@@ -13,7 +14,7 @@ from yarl import URL
 import troupe
 from test_exchanges import call, error, node, run
 from troupe._network import saved_text as _saved_text
-from troupe._network.access import endpoints_of
+from troupe._network.access import endpoints_of, trusting
 from troupe._network.connection import Connection
 
 TABLE = json.loads((pathlib.Path(__file__).parents[3] / "tests/sdk/access_cases.json").read_text())
@@ -98,6 +99,25 @@ def test_a_node_that_cannot_sign_in_yet_leaves_no_outcome_unknown():
     with pytest.raises(troupe.Error) as raised:
         call(respond, user="ann", password="secret")
     assert raised.value.code == "forbidden"
+
+
+def test_a_ca_without_the_key_usage_extension_is_trusted(tmp_path):
+    for arguments in ("-subj /CN=ca -keyout ca.key -out ca.pem",
+                      "-subj /CN=node -keyout node.key -out node.pem -CA ca.pem -CAkey ca.key "
+                      "-addext subjectAltName=IP:127.0.0.1"):
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes",
+                        *arguments.split()], cwd=tmp_path, check=True)
+    tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    tls.load_cert_chain(tmp_path / "node.pem", tmp_path / "node.key")
+
+    async def scenario():
+        async with await asyncio.start_server(lambda _, writer: writer.close(), "127.0.0.1",
+                                              ssl=tls) as server:
+            _, writer = await asyncio.open_connection(
+                *server.sockets[0].getsockname(), ssl=trusting((tmp_path / "ca.pem").read_bytes()))
+            writer.close()
+
+    run(scenario())
 
 
 def test_a_replaced_ca_file_is_read_again(tmp_path, monkeypatch):

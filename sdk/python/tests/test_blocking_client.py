@@ -109,7 +109,6 @@ def test_a_program_works_under_gevent(node: Node, name: str) -> None:
     check_program(node, name, "first")
 
 
-@pytest.mark.skipif((3, 12) <= sys.version_info < (3, 12, 3), reason="it starts no thread then")
 @pytest.mark.parametrize("name", ["after_main_thread", "imported_before_main_thread_ends",
                                   "at_exit", "closed_by_finalizer"])
 def test_a_client_works_after_the_main_thread_has_ended(node: Node, name: str) -> None:

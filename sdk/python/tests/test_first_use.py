@@ -1,18 +1,15 @@
 """What the SDK computes at its first use, when threads meet there or the computation fails."""
 
 import contextlib
-import inspect
 import random
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from types import SimpleNamespace
 
-import pydantic
 import pytest
 
 import troupe
-from troupe import _errors
 from troupe._values import codecs as _values
 from troupe._definitions import workflows as _workflow_types
 from troupe._definitions.actors import type_of
@@ -146,25 +143,3 @@ def test_the_threads_of_an_attempt_draw_different_random_numbers(monkeypatch):
     monkeypatch.setattr(random, "Random", gate.before(random.Random))
     first, second = gate.race(lambda: execution.generator.random())
     assert first != second
-
-
-def test_one_thread_at_a_time_completes_a_model(monkeypatch):
-    class Deferred(pydantic.BaseModel, defer_build=True):
-        cents: int
-
-    gate = Gate()
-    monkeypatch.setattr(Deferred, "model_rebuild", gate.before(Deferred.model_rebuild))
-    with gate.holding(lambda: _values.fields_of(Deferred)) as fields:
-        assert not _values._rebuilds.lock.acquire(blocking=False)
-    assert [each.name for each in fields.result()] == ["cents"]
-
-
-def test_one_thread_at_a_time_parses_source_and_a_failure_loses_only_the_line(monkeypatch):
-    def fail(_):
-        raise SystemError("AST constructor recursion depth mismatch")
-
-    gate = Gate()
-    monkeypatch.setattr(inspect, "getsourcelines", gate.before(fail))
-    with gate.holding(lambda: _errors.misdeclared(Gate, "a problem")) as error:
-        assert not _errors.parsing.lock.acquire(blocking=False)
-    assert str(error.result()) == "Gate: a problem"

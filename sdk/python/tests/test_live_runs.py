@@ -14,7 +14,6 @@ import pytest
 
 import troupe
 from troupe._workflow.arguments import digest
-from troupe._workflow.live import task_order
 from troupe._workflow.live.run import LiveRun, RunTurn
 
 
@@ -283,10 +282,9 @@ def test_steps_keep_their_keys_in_another_order_and_equal_steps_get_their_own():
     assert len({each for _, *both in keys("aab") for each in both}) == 6
 
 
-@pytest.mark.parametrize("is_same_side, items, phase", [
+@pytest.mark.parametrize("is_3_12, items, phase", [
     (True, "aa", "completed"), (False, "ab", "completed"), (False, "aa", "stuck")])
-def test_another_python_replays_only_steps_that_it_can_tell_apart(monkeypatch, is_same_side, items,
-                                                                  phase):
+def test_a_run_of_python_3_11_replays_only_steps_that_can_be_told_apart(is_3_12, items, phase):
     async def flow(w: troupe.Workflow) -> None:
         async def quote(item):
             await w.step("quote", key, item)
@@ -294,7 +292,8 @@ def test_another_python_replays_only_steps_that_it_can_tell_apart(monkeypatch, i
         await asyncio.gather(*(asyncio.wait_for(quote(item), 60) for item in items))
 
     history = continued(flow, [])[:-1]
-    monkeypatch.setattr(task_order, "IS_3_12", task_order.IS_3_12 == is_same_side)
+    [side] = [each for each in history if '"python_3_12":true' in each.get("text", "")]
+    side["text"] = json.dumps(json.loads(side["text"]) | {"python_3_12": is_3_12})
     end = continued(flow, history)[-1]
     assert end["phase"] == phase and ("Python 3.12" in str(end)) == (phase == "stuck")
 

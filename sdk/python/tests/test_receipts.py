@@ -4,7 +4,6 @@ part, and each program must also end alike if it is replayed after every result.
 import asyncio
 import contextlib
 import copy
-import sys
 from asyncio import as_completed, create_task, ensure_future, gather, shield, wait, wait_for
 from datetime import timedelta
 
@@ -20,11 +19,7 @@ from troupe._workflow.live.loop import Task
 SECONDS = {"a": 10, "b": 30, "early_no": 5, "late_no": 20, "ship": 50}
 HOUR = timedelta(hours=1)
 FIRST = asyncio.FIRST_COMPLETED
-OUTCOMES = (troupe.StepFailed, troupe.RunCancelled, asyncio.TimeoutError)
-
-
-def since(*version):
-    return pytest.mark.skipif(sys.version_info < version, reason=f"needs Python {version}")
+OUTCOMES = (troupe.StepFailed, troupe.RunCancelled, TimeoutError)
 
 
 def replayed(flow, history):
@@ -161,8 +156,8 @@ async def in_the_background(w, *work):
     await w.sleep(timedelta(seconds=1))
 
 
-def case(name, waits, undone, *marks):
-    return pytest.param(waits, undone, id=name, marks=marks)
+def case(name, waits, undone):
+    return pytest.param(waits, undone, id=name)
 
 
 @pytest.mark.parametrize("ending", ["returns", "lingers", "restarts"])
@@ -205,13 +200,13 @@ def case(name, waits, undone, *marks):
     case("as_completed", all_completed, ""),
     case("first of as_completed", first_completed, "b"),
     case("late as_completed", lambda w, a, b: all_completed(w, a, b, 20), "b"),
-    case("async for", lambda w, a, b: yielded(w, a, b, 2), "", since(3, 13)),
-    case("async for breaks", lambda w, a, b: yielded(w, a, b, 1), "b", since(3, 13)),
-    case("timeout", lambda w, a, b: in_a_timeout(lambda: gather(a, b)), "ab", since(3, 11)),
-    case("timeout of wait", lambda w, a, b: in_a_timeout(lambda: wait([a, b])), "ab", since(3, 11)),
-    case("group", lambda w, a, b: in_a_group(a, b.within(HOUR)), "", since(3, 11)),
-    case("group raises", lambda w, a, b: in_a_group(a, b, no(w, "late")), "ab", since(3, 11)),
-    case("group's task is read", read_after_a_failed_group, "b", since(3, 11)),
+    case("async for", lambda w, a, b: yielded(w, a, b, 2), ""),
+    case("async for breaks", lambda w, a, b: yielded(w, a, b, 1), "b"),
+    case("timeout", lambda w, a, b: in_a_timeout(lambda: gather(a, b)), "ab"),
+    case("timeout of wait", lambda w, a, b: in_a_timeout(lambda: wait([a, b])), "ab"),
+    case("group", lambda w, a, b: in_a_group(a, b.within(HOUR)), ""),
+    case("group raises", lambda w, a, b: in_a_group(a, b, no(w, "late")), "ab"),
+    case("group's task is read", read_after_a_failed_group, "b"),
     case("gather is awaited again", lambda w, a, b: awaited_again(w, gather(a, b)), ""),
     case("shield is awaited again", lambda w, a, b: awaited_again(w, shield(b)), ""),
     case("within is awaited again", lambda w, a, b: awaited_again(w, b.within(HOUR)), ""),
@@ -270,7 +265,7 @@ async def shared_with_a_task(w, work):
     case("callback that reads", in_a_logged_task, ""),
     case("task that catches", lambda w, nap: in_the_background(w, caught(nap)), ""),
     case("awaited task that catches", lambda w, nap: gather(own(gather(caught(nap)))), "a"),
-    case("member that catches", lambda w, nap: in_a_group(caught(nap)), "a", since(3, 11)),
+    case("member that catches", lambda w, nap: in_a_group(caught(nap)), "a"),
     case("await", lambda w, nap: nap, "a"),
     case("asyncio.sleep", lambda w, _: asyncio.sleep(60), "a"),
     case("within", lambda w, nap: gather(nap.within(HOUR)), "a"),
@@ -281,7 +276,7 @@ async def shared_with_a_task(w, work):
     case("wait_for", lambda w, nap: wait_for(shield(nap), 60), "a"),
     case("as_completed", lambda w, nap: all_completed(w, nap, nap), "a"),
     case("shared task", shared_with_a_task, "a"),
-    case("group", lambda w, nap: in_a_group(own(nap)), "a", since(3, 11))])
+    case("group", lambda w, nap: in_a_group(own(nap)), "a")])
 def test_a_cancellation_undoes_a_run_only_if_it_has_reached_the_function(waits, undone):
     async def order(w):
         await w.step("a", nothing).undo(nothing)

@@ -201,7 +201,7 @@ async def by_within(w, step):
 
 
 async def by_wait_for(w, step):
-    with contextlib.suppress(asyncio.TimeoutError):
+    with contextlib.suppress(TimeoutError):
         await asyncio.wait_for(step, 1)
 
 
@@ -285,7 +285,7 @@ async def in_an_unawaited_task(w, step):
     lambda w, step: asyncio.wait([asyncio.ensure_future(step)]),
     lambda w, step: asyncio.wait_for(step, 3600), lambda w, step: asyncio.shield(step),
     lambda w, step: asyncio.gather(step, w.step("check", decline), return_exceptions=True),
-    *[in_a_task_group] * hasattr(asyncio, "TaskGroup")])
+    in_a_task_group])
 def test_a_payment_that_is_received_or_never_awaited_stays(shop, receive):
     async def order(w):
         await receive(w, slowly(shop, w, "charge").undo(shop.note, "refund"))
@@ -484,7 +484,7 @@ async def mail_in_a_task(mail, caught=()):
     (lambda mail: asyncio.gather(mail()), lambda w, future: future),
     (lambda mail: asyncio.create_task(mail_in_a_task(mail)), lambda w, task: asyncio.wait([task])),
     (lambda mail: asyncio.create_task(mail_in_a_task(mail, [Exception])), lambda w, task: task),
-    *[(lambda mail: mail(), in_a_task_group)] * hasattr(asyncio, "TaskGroup")])
+    (lambda mail: mail(), in_a_task_group)])
 def test_a_shield_that_waits_for_a_stopped_step_is_stuck(shop, start, wait, caught, seconds):
     async def order(w):
         await slowly(shop, w, "charge", seconds).undo(shop.note, "refund")

@@ -9,7 +9,7 @@ import time
 from collections import deque
 from collections.abc import Awaitable, Callable
 from datetime import date, datetime, timedelta, timezone
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pydantic
 import pytest
@@ -19,6 +19,9 @@ from troupe._errors import Mismatch
 from troupe._values.codecs import Codec, Field, Record, Types
 from troupe._workflow import arguments, columns, rejects
 from troupe._workflow.effects import Effect
+
+if TYPE_CHECKING:
+    from sqlite3 import Connection
 
 
 class Login(pydantic.BaseModel):
@@ -116,6 +119,16 @@ def codec(hint: Any) -> Codec:
 
     function.__annotations__ = {"unknown": "OnlyForTypeCheckers", "return": hint}
     return Effect.of(function, (), {}, {}).result(is_strict=True)
+
+
+def test_the_type_of_a_parameter_may_exist_only_for_type_checkers() -> None:
+    def color(database: Connection | None = None) -> Color:
+        return Color.RED
+
+    effect = Effect.of(color, (), {}, {})
+    assert effect.mismatch() == "" and effect.result().decode("red") is Color.RED
+    assert "too many" in Effect.of(color, (1, 2), {}, {}).mismatch()
+    assert Record().define(Types(), [Field("f", Color, factory=color)]).schema["f"]["default"]
 
 
 @pytest.mark.parametrize("hint, value", [

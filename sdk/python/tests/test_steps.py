@@ -174,7 +174,7 @@ def test_a_cancellation_undoes_a_run_whose_result_is_too_large(site: Site, size:
 def test_wait_for_cancels_a_step_which_is_undone_if_it_may_have_run(
         site: Site, what: str, seconds: int, notes: list[str]) -> None:
     async def flow(w: troupe.Workflow) -> None:
-        with contextlib.suppress(asyncio.TimeoutError):
+        with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(w.step("a", site.do, what, 5).undo(site.do, "undo"), seconds)
 
     assert (site.start(flow).phase, site.notes) == ("completed", notes)

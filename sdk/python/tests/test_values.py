@@ -10,14 +10,14 @@ from collections import OrderedDict
 from collections.abc import Callable
 from datetime import date, datetime, timedelta, timezone, tzinfo
 from decimal import Decimal
-from typing import Annotated, Any, Generic, Literal, NamedTuple, Optional, TypeVar, Union
+from typing import (Annotated, Any, Generic, Literal, NamedTuple, NotRequired, Optional, TypeVar,
+                    TypedDict, Union)
 
 import hypothesis
 import pydantic
 import pytest
 from hypothesis import strategies as st
 from pydantic_core import to_json
-from typing_extensions import NotRequired, TypedDict
 
 import troupe
 from in_memory import Shard

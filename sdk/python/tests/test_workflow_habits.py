@@ -9,7 +9,6 @@ import decimal
 import functools
 import os
 import pstats
-import sys
 import uuid
 from datetime import timedelta
 
@@ -21,7 +20,6 @@ from troupe.testing import Failure
 
 pytestmark = pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")
 MINUTE = timedelta(minutes=1)
-needs_groups = pytest.mark.skipif(sys.version_info < (3, 11), reason="needs Python 3.11")
 
 
 @dataclasses.dataclass
@@ -151,7 +149,7 @@ async def beside_a_sibling(w, work, note):
 
 
 @pytest.mark.parametrize("shape", [under_finally, under_with, in_a_branch,
-                                   pytest.param(beside_a_sibling, marks=needs_groups)])
+                                   beside_a_sibling])
 def test_a_step_in_finally_runs_once_after_a_bug(start, shape):
     code, done = {}, []
 

@@ -25,7 +25,6 @@ from troupe.testing import Cluster, wait_until
 
 pytestmark = pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")
 MS, HOUR = timedelta(milliseconds=1), timedelta(hours=1)
-needs_groups = pytest.mark.skipif(sys.version_info < (3, 11), reason="needs Python 3.11")
 names = (f"app{number}" for number in itertools.count())
 
 
@@ -162,7 +161,7 @@ def test_asyncio_tools_give_the_same_order_in_a_replay(site):
         while pending:
             done, pending = await asyncio.wait(pending, return_when=asyncio.FIRST_COMPLETED)
             trace += [hash(task) for task in (*done, *pending)]
-        with contextlib.suppress(asyncio.TimeoutError):
+        with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(w.signal(Approve), 0.001)
         trace.append(await asyncio.wait_for(w.step("quick", int, 7), 3600))
         for each in asyncio.as_completed([w.step("echo", int, number) for number in range(3)]):
@@ -179,7 +178,6 @@ def test_asyncio_tools_give_the_same_order_in_a_replay(site):
     assert ("deadline", "abandoned") in site.steps("name", "state")
 
 
-@needs_groups
 def test_a_signal_that_loses_a_wait_or_a_timeout_stays_queued(site):
     async def flow(w: troupe.Workflow) -> list[bool]:
         await asyncio.wait([w.signal(Approve), w.sleep(MS)], return_when=asyncio.FIRST_COMPLETED)
@@ -200,7 +198,6 @@ def decline() -> None:
     raise troupe.Reject("declined")
 
 
-@needs_groups
 def test_a_task_group_fails_the_run_but_lets_a_shielded_scope_end(site):
     done = []
 

@@ -8,9 +8,7 @@ import signal
 import threading
 from collections.abc import Callable, Coroutine, Iterator, Sequence
 from datetime import timedelta
-from typing import Any, Concatenate, Literal, ParamSpec, TypeVar, overload
-
-from typing_extensions import Unpack
+from typing import Any, Concatenate, Literal, ParamSpec, TypeVar, Unpack, overload
 
 from ._definitions.actors import ActorType, target_of
 from ._definitions.app import AppDefinition

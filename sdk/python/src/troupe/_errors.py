@@ -13,11 +13,7 @@ from datetime import timedelta
 from types import CodeType, FrameType
 from typing import Any
 
-from ._forks import ProcessLock
-
 log = logging.getLogger("troupe")
-# In Python 3.11.7, `ast.parse` can raise SystemError if two threads call it at once.
-parsing = ProcessLock()
 
 TEXT_BYTES_MAX = 4096
 # In a recorded error, the stack and the causes follow this. No workflow sees them.
@@ -175,9 +171,9 @@ def is_library(path: str) -> bool:
 
 
 def leaves(error: BaseException) -> list[BaseException]:
-    """Of the exception group that a task group raises. Python 3.10 has no class for it."""
-    if any(base.__name__ == "BaseExceptionGroup" for base in type(error).__mro__):
-        return [leaf for each in getattr(error, "exceptions") for leaf in leaves(each)]
+    """Of the exception group that a task group raises."""
+    if isinstance(error, BaseExceptionGroup):
+        return [leaf for each in error.exceptions for leaf in leaves(each)]
     return [error]
 
 
@@ -242,8 +238,7 @@ def message_with_details(error: BaseException) -> str:
 def misdeclared(declared: Any, problem: object) -> DefinitionError:
     """An error that starts with the file and line of a class or function."""
     try:
-        with parsing.lock:
-            place = f"{inspect.getsourcefile(declared)}:{inspect.getsourcelines(declared)[1]}: "
-    except (OSError, TypeError, SystemError):  # The user's threads may parse too.
+        place = f"{inspect.getsourcefile(declared)}:{inspect.getsourcelines(declared)[1]}: "
+    except (OSError, TypeError):
         place = ""
     return DefinitionError(f"{place}{declared.__qualname__}: {problem}")

@@ -6,7 +6,6 @@ the usual way would also remove them from the parent's event loop, which shares 
 
 import asyncio
 import os
-import threading
 import weakref
 from typing import Any, Protocol
 
@@ -25,17 +24,6 @@ _abandoned: list[object] = []
 
 def watch(owner: Inherited) -> None:
     _owners.add(owner)
-
-
-class ProcessLock:
-    """A forked process gets a new lock, because it lacks the thread that may hold the old one."""
-
-    def __init__(self) -> None:
-        self.lock = threading.RLock()
-        watch(self)
-
-    def after_fork(self) -> None:
-        self.lock = threading.RLock()
 
 
 class Connector(aiohttp.TCPConnector):

@@ -9,9 +9,8 @@ T = TypeVar("T")
 class lazy(Generic[T]):
     """Several threads may compute the value, but all get the one that was complete first.
 
-    With `functools.cached_property`, each gets its own from Python 3.12 on. There is no lock,
-    because the user's hints and default factories run here, and may wait for another thread's
-    import.
+    With `functools.cached_property`, each gets its own. There is no lock, because the user's hints
+    and default factories run here, and may wait for another thread's import.
     """
 
     def __init__(self, compute: Callable[[Any], T]) -> None:

@@ -9,11 +9,11 @@ import math
 from collections.abc import AsyncGenerator, Awaitable, Callable
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
-from typing import Any, Concatenate, Generic, NamedTuple, ParamSpec, TypeVar, cast, overload
+from typing import (Any, Concatenate, Generic, NamedTuple, ParamSpec, Self, TypeVar, Unpack, cast,
+                    overload)
 from urllib.parse import quote, urlencode
 
 from pydantic_core import to_json
-from typing_extensions import Self, Unpack
 
 from .. import _tracing
 from .._definitions.actors import ActorType, type_of

@@ -45,8 +45,8 @@ def trusting(content: bytes) -> ssl.SSLContext:
     if not blocks:
         raise ValueError("contains no PEM certificate")
     context = ssl.create_default_context(cadata=re.sub("\r\n?", "\n", "\n".join(blocks)))
-    # An intermediate CA can be trusted without trusting everything that its root has signed.
-    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
+    # Verify as the nodes do. Strict mode rejects a CA that `openssl req -x509` has made.
+    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
     return context
 
 

@@ -252,7 +252,7 @@ class Connection:
             why = ("connection refused; check that the cluster runs, and TROUPE_ENDPOINTS"
                    if error.errno == errno.ECONNREFUSED else error)
             raise Error("unreachable", f"{endpoint}: {why}", retriable=True) from None
-        except (aiohttp.ClientError, asyncio.TimeoutError, OSError) as error:
+        except (aiohttp.ClientError, OSError) as error:
             why = str(error) or f"no response in {seconds:.1f} s"
             raise Error("outcome_unknown", f"{endpoint}: {why}") from None
         if receive and response.status < 300:

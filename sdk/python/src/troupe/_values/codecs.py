@@ -7,6 +7,7 @@ Encoding and decoding run none of the user's validators, which could change a st
 time, or lock it away. Only the decoders of `Types.validating` do, and those of an `ExactForm`.
 """
 
+import annotationlib
 import base64
 import contextlib
 import copy
@@ -21,14 +22,13 @@ import types
 import typing
 from collections.abc import Callable, Iterable
 from contextvars import ContextVar
-from datetime import date, datetime, timedelta, timezone
+from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
 from typing import Annotated, Any, ClassVar, Literal, NamedTuple, get_args, get_origin
 from uuid import UUID
 
 import pydantic
 
-from .. import _forks
 from .._errors import DefinitionError, log, misdeclared
 from .._errors import Mismatch as Mismatch
 from .._lazy import lazy
@@ -41,7 +41,7 @@ from .unstored import Unstored, names_of_fields
 REQUIRED: Any = inspect.Parameter.empty
 ZERO: Any = object()  # As a default: the type's zero, which the server supplies.
 _NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,63}")
-_EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MILLISECOND = timedelta(milliseconds=1)
 # The stored default of a generated field that may be None. For other types, it is null.
 _UNGENERATED = {"$troupe.generated": True}
@@ -345,33 +345,17 @@ def or_null(json_schema: Any) -> Any:
                             "$defs": json_schema.get("$defs", {})}
 
 
-def _resolve_names(hint: Any, namespace: dict[str, Any]) -> Any:
-    """Python 3.10 leaves the name in list["Tree"] as it is."""
-    if isinstance(hint, str):
-        return _resolve_names(eval(hint, namespace), namespace)
-    if not isinstance(hint, (types.GenericAlias, types.UnionType)):
-        return hint
-    origin: Any = typing.Union if isinstance(hint, types.UnionType) else get_origin(hint)
-    return origin[tuple(_resolve_names(each, namespace) for each in get_args(hint))]
-
-
 def hints_of(declared: Any) -> dict[str, Any]:
-    namespace = getattr(inspect.getmodule(declared), "__dict__", {})
     try:
-        return {name: _resolve_names(hint, namespace) for name, hint
-                in typing.get_type_hints(declared, include_extras=True).items()}
+        return typing.get_type_hints(declared, include_extras=True)
     except NameError as error:
         raise DefinitionError(f"{error}; define the types of hints at module level") from None
 
 
 def return_hint(function: Any) -> Any:
     """Leaves the hints of its parameters alone, whose types may exist only for type checkers."""
-    if sys.version_info >= (3, 14):
-        import annotationlib
-        hints = (annotationlib.get_annotations(function, format=annotationlib.Format.FORWARDREF)
-                 if callable(function) else {})
-    else:
-        hints = getattr(function, "__annotations__", {})
+    hints = (annotationlib.get_annotations(function, format=annotationlib.Format.FORWARDREF)
+             if callable(function) else {})
     hint = hints.get("return", Any)
     if hint is None or hint is Any or isinstance(hint, type) and not get_args(hint):
         return hint
@@ -380,9 +364,15 @@ def return_hint(function: Any) -> Any:
     try:
         resolved = typing.get_type_hints(types.SimpleNamespace(__annotations__={"return": hint}),
                                          namespace, parameters, include_extras=True)
-        return _resolve_names(resolved["return"], namespace)
+        return resolved["return"]
     except NameError as error:
         raise DefinitionError(f"{error}; define the types of hints at module level") from None
+
+
+def untyped_signature(function: Any, follow_wrapped: bool = True) -> inspect.Signature:
+    """Does not fail on a hint whose type exists only for type checkers."""
+    return inspect.signature(function, follow_wrapped=follow_wrapped,
+                             annotation_format=annotationlib.Format.FORWARDREF)
 
 
 def is_struct(hint: Any) -> bool:
@@ -412,17 +402,11 @@ def _check_nothing_is_lost(cls: type, value: Any) -> None:
                        f"Annotated[{cls.__name__}, troupe.Exact]", min(extra))
 
 
-# Older versions of Pydantic delete a model's validator while they rebuild it, even if another
-# thread has just completed the model.
-_rebuilds = _forks.ProcessLock()
-
-
 def fields_of(cls: type) -> list[Field]:
     """Of a Pydantic model, a dataclass, or a plain class with annotations."""
     if issubclass(cls, pydantic.BaseModel):
         if not cls.__pydantic_complete__:
-            with _rebuilds.lock:
-                cls.model_rebuild()
+            cls.model_rebuild()
         # The model checks its own constraints.
         return [Field(name, _marked(info.annotation, info.metadata),
                       REQUIRED if info.is_required() else info.default, info.default_factory)
@@ -488,7 +472,7 @@ def constructor_of(cls: type, validates: bool) -> Callable[[dict[str, Any]], Any
 
 def _needs_arguments(function: Callable[..., Any]) -> bool:
     return any(each.default is each.empty and each.kind <= each.POSITIONAL_OR_KEYWORD
-               for each in inspect.signature(function).parameters.values())
+               for each in untyped_signature(function).parameters.values())
 
 
 class Record:
@@ -712,7 +696,7 @@ class Types:
         origin, arguments = get_origin(hint), get_args(hint)
         if origin is Annotated:
             return self._annotated(arguments[0], arguments[1:], place)
-        if origin in (typing.Union, types.UnionType):
+        if origin is typing.Union:
             others = [each for each in arguments if each not in (None, type(None))]
             if len(others) == 1:
                 return _optional(self.codec(others[0], place))

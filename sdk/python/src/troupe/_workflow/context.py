@@ -6,10 +6,9 @@ from contextlib import AbstractContextManager
 from contextvars import ContextVar
 from datetime import datetime, timedelta
 from typing import (TYPE_CHECKING, Any, Concatenate, Generic, NoReturn, ParamSpec, Protocol,
-                    TypeVar, overload)
+                    TypeVar, Unpack, overload)
 
 from pydantic_core import to_json
-from typing_extensions import Unpack
 
 from .._definitions.context import Context, checked_key
 from .._definitions.workflows import RunStatus, WorkflowType

@@ -1,18 +1,15 @@
 """An effect is a step that calls the user's function. This holds its arguments and options."""
 
 import functools
-import inspect
 import types
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from datetime import timedelta
-from typing import Any
-
-from typing_extensions import Self, TypedDict
+from typing import Any, Self, TypedDict
 
 from .._backoff import pause_ms
 from .._errors import DefinitionError, Reject, Retry, misdeclared
-from .._values.codecs import Codec, milliseconds, text
+from .._values.codecs import Codec, milliseconds, text, untyped_signature
 from . import arguments, columns, rejects, results
 from .rejects import Classes
 
@@ -160,7 +157,7 @@ class Effect:
                 and function.__code__.co_argcount == len(self.args) and not self.kwargs):
             return ""  # A signature would cost more than the rest of the step.
         try:  # A decorator may supply arguments of the function that it wraps.
-            signature = inspect.signature(function, follow_wrapped=False)
+            signature = untyped_signature(function, follow_wrapped=False)
         except (TypeError, ValueError):  # Many built-in functions have none.
             return ""
         try:

@@ -3,9 +3,7 @@
 import abc
 from collections.abc import Callable, Generator
 from datetime import timedelta
-from typing import Any, Concatenate, Generic, ParamSpec, TypeVar, overload
-
-from typing_extensions import NamedTuple, Self, Unpack
+from typing import Any, Concatenate, Generic, NamedTuple, ParamSpec, Self, TypeVar, Unpack, overload
 
 from .._definitions.actors import Catalog, Handler, target_of
 from .._definitions.context import Context, checked_key

@@ -7,7 +7,7 @@ from importlib.util import find_spec as _find_spec
 
 if _find_spec("pydantic_ai") is None:
     raise ModuleNotFoundError(
-        "troupe.pydantic_ai needs Python 3.11 or later and the SDK's extra; in a checkout, run "
+        "troupe.pydantic_ai needs the SDK's extra; in a checkout, run "
         "pip install './sdk/python[pydantic-ai]'", name="pydantic_ai")
 
 from ._capability import TroupeDurability

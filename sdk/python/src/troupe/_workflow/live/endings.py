@@ -15,8 +15,7 @@ DEADLINE_ADVICE = ("a deadline has passed, and time never starts an undo; cancel
 def is_deadline(error: BaseException) -> bool:
     """Whether it comes from `within`, `asyncio.timeout` or `asyncio.wait_for`."""
     return isinstance(error, StepTimeout) or (
-        isinstance(error, asyncio.TimeoutError)
-        and isinstance(error.__cause__, asyncio.CancelledError))
+        isinstance(error, TimeoutError) and isinstance(error.__cause__, asyncio.CancelledError))
 
 
 class Endings:

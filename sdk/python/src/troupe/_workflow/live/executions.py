@@ -10,10 +10,9 @@ from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from dataclasses import dataclass
 from datetime import timedelta
 from inspect import isawaitable, iscoroutine, iscoroutinefunction
-from typing import Any, Generic, Protocol
+from typing import Any, Generic, Protocol, TypeVar
 
 from pydantic_core import to_json
-from typing_extensions import TypeVar
 
 from ... import _tracing
 from ..._errors import (Reject, Retry, bounded, causes_of, describe, details, log,

@@ -56,7 +56,7 @@ from .loop import ONLY_STEPS, Ended, Future, RunLoop, Task, is_shielded
 from .receipts import WON, Receipts
 from .records import check_of_arguments
 from .steps import CANCELLED, LiveStep, Watcher
-from .task_order import TaskOrder
+from .task_order import ORDER_ADVICE, TaskOrder
 
 _CANCELLED_ERRORS_MAX = 100
 _LAST_ROUNDS_MAX = 100
@@ -658,7 +658,7 @@ class Function:
                 advice = (f"that step was started to handle {bug}, and may have undone earlier "
                           "steps; keep it in the code for this run, or terminate the run")
             elif self._task_order.may_differ:
-                advice = f"if the code is unchanged: {self._task_order.advice}"
+                advice = f"if the code is unchanged: {ORDER_ADVICE}"
             self._stick(f"the code differs from the journal: {difference}; {advice}")
 
     # Resuming.

@@ -72,8 +72,6 @@ class Task(Observed, asyncio.Task[Any]):
         if loop.hides_tasks:
             asyncio._unregister_task(self)
         self._number = number
-        # It has just scheduled its start. `get_context` needs Python 3.12.
-        self.variables: contextvars.Context = getattr(loop._ready[-1], "_context")
         self._log_destroy_pending = False
 
     def __hash__(self) -> int:
@@ -187,7 +185,7 @@ class RunLoop(_EventLoop):  # type: ignore[misc]
                 work: Any = task.get_coro()
                 with contextlib.suppress(BaseException):
                     for _ in range(_UNWINDS_MAX if getattr(work, "cr_frame", None) else 0):
-                        task.variables.run(work.throw, Ended())
+                        task.get_context().run(work.throw, Ended())
                 if self.on_unwound:
                     self.on_unwound(task)
         finally:
@@ -227,7 +225,7 @@ class RunLoop(_EventLoop):  # type: ignore[misc]
         wrapped, is_relay = _wrapped_by(coro), _is_relay(coro)
         if not inspect.iscoroutine(coro):  # Such as a step.
             coro = _result_of(coro)
-        # Each version of Python has other options, and an eager start would only change the order.
+        # An eager start would only change the order.
         task = Task(self, coro, **{name: value for name, value in options.items()
                                    if value is not None and name != "eager_start"})
         self.tasks[task] = None

@@ -191,7 +191,7 @@ class Receipts:
             self._members.append((group, group._parent_task, future))
             self.note_wait(future)
         elif name == "__init__" and (queue := getattr(caller.f_locals["self"], "_done", None)):
-            # Since Python 3.13, `async for` over `as_completed` yields futures, as `wait` does.
+            # `async for` over `as_completed` yields futures, as `wait` does.
             queue.get_nowait = self._reading(type(queue).get_nowait.__get__(queue))
             self.note_wait(future)
 

@@ -20,7 +20,7 @@ from ..._definitions.context import checked_key
 from ..._definitions.workflows import RunStatus, WorkflowType
 from ..._errors import DefinitionError, Error, bounded, describe, locate, log
 from ..._network.connection import _error_of
-from ..._values.codecs import milliseconds, text
+from ..._values.codecs import milliseconds, text, untyped_signature
 from .failures import Failure, ends_test, finding
 from .faults import Fault
 from .programs import Named
@@ -156,7 +156,7 @@ class Trial(Simulation):
         changes its state."""
         def declare() -> None:
             type_of(actor)
-            required = [each for each in inspect.signature(holds).parameters.values()
+            required = [each for each in untyped_signature(holds).parameters.values()
                         if each.default is each.empty]
             self._invariants.append((actor, text(name), holds if len(required) > 1
                                      else lambda _, state: holds(state)))

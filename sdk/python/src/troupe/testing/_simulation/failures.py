@@ -22,13 +22,8 @@ def ends_test(error: BaseException) -> bool:
     if isinstance(error, Exception):
         return (isinstance(error, (AssertionError, bdb.BdbQuit, unittest.SkipTest))
                 or type(error).__module__ == "_pytest.outcomes"
-                or any(map(ends_test, _members(error))))
+                or isinstance(error, ExceptionGroup) and any(map(ends_test, error.exceptions)))
     return not isinstance(error, (asyncio.CancelledError, SystemExit, GeneratorExit, Abandoned))
-
-
-def _members(error: Exception) -> list[Exception]:
-    is_group = any(base.__name__ == "ExceptionGroup" for base in type(error).__mro__)
-    return list(getattr(error, "exceptions")) if is_group else []
 
 
 class Abandoned(BaseException):

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    _EventLoop = Any  # This uses private members, which are the same in Python 3.10 to 3.15.
+    _EventLoop = Any  # This uses private members.
 else:
     _EventLoop = asyncio.SelectorEventLoop
 _VIRTUAL_WAITS = ("asyncio.tasks", "asyncio.taskgroups", "troupe.")

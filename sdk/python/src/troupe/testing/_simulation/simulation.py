@@ -6,9 +6,7 @@ import math
 import warnings
 from collections.abc import Callable
 from datetime import datetime, timedelta
-from typing import Any, TypeVar
-
-from typing_extensions import Self
+from typing import Any, Self, TypeVar
 
 from ..._app import App
 from ..._client.asynchronous import AsyncClient
