@@ -4,7 +4,12 @@
 
 prepare_tool() {
   case $1 in
-    eslint | typescript) install_packages_for npm packages-npm.txt ;;
+    flake8 | mypy)
+      [ -x build/lint/venv/bin/pip ] || python3 -m venv build/lint/venv
+      build/lint/venv/bin/pip install --quiet --disable-pip-version-check \
+        --requirement scripts/lint/requirements.txt || die "$1 could not be installed"
+      ;;
+    eslint | typescript) ;;
     clang-tidy)
       install_packages packages-lint.txt clang-tidy-22
       [ -s build/release/compile_commands.json ] || configure_release

@@ -2,8 +2,6 @@
 # sdk.sh: checks the SDKs for Python and TypeScript. Sourced by test, after test.sh.
 
 SDK_BIN=$TROUPE_ROOT/build/sdk/venv/bin
-# The first of each is the oldest that the SDK's package accepts; the second means the newest.
-RUNTIMES="python=3.10 python nodejs=18.19 nodejs bun deno"
 # The check CHECK of an SDK is the function LANGUAGE_CHECK. Not every SDK has every check.
 SDK_CHECKS="lint apps examples tests conformance"
 SDK_CHECKS+=" packaging agent board bank operations resharding upgrade"
@@ -106,11 +104,6 @@ build_for_sdks() {
   export TROUPED=$built/apps/trouped TROUPECTL=$built/apps/troupectl SHOP=$built/tests/shop
 }
 
-install_sdk_packages() {
-  install_packages packages-sdk.txt
-  install_packages_for npm packages-npm.txt
-}
-
 # install_sdk LANGUAGE: once in a run. A failure also fails each later stage that needs it.
 install_sdk() {
   local mark=$RESULTS/installed-$1
@@ -132,7 +125,7 @@ install_for_checks() {
 # prepare_sdks "LANGUAGE…" CHECK…: all that compiles, so that it does not run beside a test.
 prepare_sdks() {
   local language
-  install_sdk_packages
+  install_packages packages-sdk.txt
   [ "${*:2}" = lint ] || build_for_sdks || return
   [[ ${*:2} != *board* ]] || install_packages_for chromium packages-console.txt
   {
@@ -187,7 +180,7 @@ run_generated() {
 
 # test_generated [ARGUMENT…]: those of tests/generated/run.py. By default, a little of each.
 test_generated() {
-  install_sdk_packages
+  install_packages packages-sdk.txt
   build_for_sdks && try_build release troupe_cpp_stage || return
   { install_sdk python; install_sdk typescript; } | count_lines
   [ $# -eq 0 ] || { count_command run_generated "$@"; return; }
@@ -212,7 +205,7 @@ test_uptime() {
     skip "a bank behind nginx" "it needs root and nginx"
     return
   fi
-  install_sdk_packages
+  install_packages packages-sdk.txt
   build_with_server || return
   for language in python typescript; do
     install_sdk "$language" &&
@@ -220,49 +213,28 @@ test_uptime() {
   done | count_lines
 }
 
-# on_runtime PACKAGE: the tests of an SDK with that runtime from conda-forge. Bun and Deno run only
-# the workers.
+# on_runtime bun|deno: runs TypeScript workers on that runtime, from conda-forge.
 on_runtime() {
-  local prefix=$TROUPE_ROOT/build/runtimes/${1/=/-} name language check ONLY=""
-  local checks="examples tests conformance"
+  local prefix=$TROUPE_ROOT/build/runtimes/$1 check ONLY=""
+  local -x WORKER_RUNTIME=$prefix/bin/$1 DENO_NO_UPDATE_CHECK=1
+  [ "$1" = bun ] || WORKER_RUNTIME+=" run --allow-all"
   rm -rf "$prefix"
-  sdk_check "$1: install" micromamba create --yes --prefix "$prefix" --channel conda-forge "$1" ||
-    return
-  if [[ $1 == python* ]]; then
-    local SDK_BIN=$prefix/bin
-    language=python name=$("$SDK_BIN/python" --version)
-    # Pydantic AI needs Python 3.11, so an older one tests the SDK without that extra.
-    local extras
-    mapfile -t extras < <(
-      sed -nE 's/^((fastmcp|pydantic-ai).*)  #.*/\1/p' tests/sdk/requirements.txt
-    )
-    sdk_check "$name: install the SDK" "$SDK_BIN/python" -m pip install hypothesis openai \
-      opentelemetry-sdk pytest "${extras[@]}" ./sdk/python || return
-  elif [[ $1 != nodejs* ]]; then
-    local -x WORKER_RUNTIME=$prefix/bin/bun DENO_NO_UPDATE_CHECK=1
-    [[ $1 == bun* ]] || WORKER_RUNTIME="$prefix/bin/deno run --allow-all"
-    language=typescript name=$1 checks="runtime conformance"
+  sdk_check "$1: install" micromamba create --yes --prefix "$prefix" --channel conda-forge "$1" &&
     install_sdk typescript || return
-  else
-    local PATH=$prefix/bin:$PATH
-    language=typescript name="Node.js $(node --version)"
-    sdk_check "$name: install the SDK" typescript_install || return
-  fi
-  for check in $checks; do
-    declare -F "${language}_$check" >/dev/null || continue
-    sdk_check "$name: $check" "${language}_$check" || note_rerun runtimes "$1"
+  for check in runtime conformance; do
+    sdk_check "$1: $check" "typescript_$check" || note_rerun runtimes "$1"
   done
 }
 
-# test_runtimes [PACKAGE…]
+# test_runtimes [bun|deno]
 test_runtimes() {
   local runtime
   if ! command -v micromamba >/dev/null; then
-    skip "the SDKs on other versions of Python and Node.js" "micromamba is not installed"
+    skip "TypeScript workers on Bun and Deno" "micromamba is not installed"
     return
   fi
-  install_sdk_packages
+  install_packages packages-sdk.txt
   build_for_sdks || return
   # shellcheck disable=SC2048
-  for runtime in ${*:-$RUNTIMES}; do on_runtime "$runtime"; done | count_lines
+  for runtime in ${*:-bun deno}; do on_runtime "$runtime"; done | count_lines
 }

@@ -12,6 +12,7 @@ import compile_flags
 import units
 
 NPM = pathlib.Path(__file__).resolve().parent / "npm"
+PYTHON_TOOLS = NPM.parents[2] / "build/lint/venv/bin"  # lint.sh installs them
 LINE_CHARACTERS_MAX = 100
 # clang-tidy over CAF or Beast takes a processor and up to 2 GiB.
 CLANG_TIDY_AT_A_TIME = 2
@@ -19,9 +20,7 @@ COMPILE_ERROR = re.compile(r"^(\S+?):\d+:\d+: error: .*\[clang-diagnostic-error"
 
 
 def run(root: pathlib.Path, command: list[str]) -> tuple[int, str]:
-    """Prefers Debian's tools, whichever Python comes first on the PATH."""
-    environment = {**os.environ, "PATH": f"/usr/bin:{os.environ.get('PATH', '')}"}
-    done = subprocess.run(command, cwd=root, env=environment, text=True, check=False,
+    done = subprocess.run(command, cwd=root, text=True, check=False,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     return done.returncode, done.stdout
 
@@ -33,8 +32,8 @@ def findings(root: pathlib.Path, command: list[str]) -> str:
 
 
 def flake8(root: pathlib.Path, files: list[str]) -> str:
-    return findings(root, ["flake8", "--isolated", f"--max-line-length={LINE_CHARACTERS_MAX}",
-                           *files])
+    return findings(root, [f"{PYTHON_TOOLS}/flake8", "--isolated",
+                           f"--max-line-length={LINE_CHARACTERS_MAX}", *files])
 
 
 def mypy(root: pathlib.Path, files: list[str]) -> str:
@@ -43,7 +42,8 @@ def mypy(root: pathlib.Path, files: list[str]) -> str:
     folders: dict[str, list[str]] = {}
     for path in files:
         folders.setdefault(os.path.dirname(path), []).append(path)
-    return "".join(findings(root, ["mypy", "--config-file=", "--cache-dir=build/lint/mypy",
+    return "".join(findings(root, [f"{PYTHON_TOOLS}/mypy", "--config-file=",
+                                   "--cache-dir=build/lint/mypy",
                                    "--disallow-untyped-defs", "--follow-imports=silent",
                                    "--ignore-missing-imports", "--scripts-are-modules",
                                    "--no-namespace-packages",  # cluster/ would hide cluster.py

@@ -160,16 +160,16 @@ class ToolsTest(TreeTest):
         self.put(path, bad)
         self.assertIn(what, check(self.root, [path]))
 
-    @unittest.skipUnless(shutil.which("flake8"), "no flake8")
+    @unittest.skipUnless(tools.PYTHON_TOOLS.exists(), "no flake8")
     def test_flake8_finds_an_import_that_is_not_used(self):
         self.finds(tools.flake8, "a.py", "import os\nos.sync()\n", "import os\n", "F401")
 
-    @unittest.skipUnless(shutil.which("mypy"), "no mypy")
+    @unittest.skipUnless(tools.PYTHON_TOOLS.exists(), "no mypy")
     def test_mypy_finds_a_wrong_type(self):
         self.finds(tools.mypy, "a.py", "def f() -> int:\n    return 1\n",
                    "def f() -> int:\n    return ''\n", "return-value")
 
-    @unittest.skipUnless(shutil.which("mypy"), "no mypy")
+    @unittest.skipUnless(tools.PYTHON_TOOLS.exists(), "no mypy")
     def test_mypy_takes_modules_of_the_same_name(self):
         files = [self.put("a/main.py", "X = 1\n"), self.put("b/main.py", "X = 1\n")]
         self.assertEqual(tools.mypy(self.root, files), "")
