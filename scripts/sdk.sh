@@ -10,7 +10,8 @@ SDK_CHECKS+=" packaging agent board bank operations resharding upgrade"
 # Node's runner names a file if the failure is outside its tests.
 failed_sdk_tests() {
   sed -nE -e 's/^(FAILED|ERROR) ([^ []+\.py[^ []*).*/\2/p' \
-    -e 's/^(FAIL|ERROR): (test\w+) .*/\2/p' -e 's/^not ok [0-9]+ - ([^/].*)/\1/p'
+    -e 's/^(FAIL|ERROR): (test\w+) .*/\2/p' \
+    -e '/^✖ failing tests:/q' -e '/^✖ \S+\.test\.js /d' -e 's/^✖ (.*) \([0-9.]+ms\)$/\1/p'
 }
 
 # sdk_check NAME COMMAND…: counts as one test, and shows its output only if it fails. The output
@@ -20,8 +21,7 @@ sdk_check() {
   if SDK_OUTPUT=$("${@:2}" 2>&1); then
     say "ok $1, $((SECONDS - begin)) s"
     # As pytest, Node's runner and unittest report them.
-    grep -E "^SKIPPED |# SKIP|\.\.\. skipped " <<<"$SDK_OUTPUT" |
-      grep -v "test name does not match" | sed "s|^ *|skipped $1: |"
+    grep -E "^SKIPPED |^ *﹣ |\.\.\. skipped " <<<"$SDK_OUTPUT" | sed "s|^ *|skipped $1: |"
   else
     say "  ${SDK_OUTPUT//$'\n'/$'\n'  }"$'\n'"failed $1"
     return 1
@@ -87,7 +87,7 @@ typescript_resharding() {
 typescript_upgrade() { python3 tests/sdk/upgrade_test.py typescript; }
 
 typescript_runtime() {
-  cd sdk/typescript && node --import ./build/test/exit.js build/test/cluster/runtime.test.js
+  cd sdk/typescript && node build/test/cluster/runtime.test.js
 }
 
 typescript_conformance() {

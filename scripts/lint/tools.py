@@ -124,8 +124,8 @@ def typescript(root: pathlib.Path, files: list[str]) -> str:
     """Imported exempt modules are read but not checked."""
     where = npm_packages(root)
     _, output = run(root, [f"{where}/node_modules/.bin/tsc", "--noEmit", "--allowJs", "--checkJs",
-                           "--strict", "--target", "es2022", "--module", "es2022",
-                           "--lib", "es2022,dom,dom.iterable", *files])
+                           "--strict", "--target", "es2025", "--module", "es2022",
+                           "--lib", "es2025,dom", *files])
     # A finding starts with its location; indented lines continue it.
     found = re.findall(r"^\S.*\n(?:[ \t]+.*\n)*", output, re.M)
     return "".join(one for one in found
