@@ -5,7 +5,7 @@ import pathlib
 from comparison import clusters, isolation, peer_programs
 
 CLI = "temporalio-cli=1.7.0"  # contains server 1.31.0
-SDK = "temporalio==1.38.0"
+SDK = "temporalio==1.39.0"
 LOAD = pathlib.Path(__file__).resolve().parent.parent / "temporal" / "chain.py"
 RATE_LIMITS = ("frontend.rps", "frontend.namespaceRPS", "history.rps", "matching.rps",
                "history.transferProcessorMaxPollRPS")
