@@ -10,7 +10,7 @@ import urllib.request
 
 from comparison import clusters, isolation
 
-PACKAGES = ("@restatedev/restate-server@1.8.1", "@restatedev/restate-sdk@1.17.2")
+PACKAGES = ("@restatedev/restate-server@1.8.1", "@restatedev/restate-sdk@1.18.4")
 SERVICES = pathlib.Path(__file__).resolve().parent.parent / "restate" / "services.mjs"
 NO_TELEMETRY = {"DO_NOT_TRACK": "1", "SCARF_ANALYTICS": "false"}
 

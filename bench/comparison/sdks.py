@@ -45,7 +45,7 @@ def install_typescript(sdk: pathlib.Path, project: pathlib.Path) -> None:
     for name in "app", "tables", "soak":
         shutil.copy(APPS / f"{name}.ts", project / f"{name}.mts")
     run(project, "node_modules/.bin/tsc", "--module", "nodenext", "--strict", "--skipLibCheck",
-        "app.mts", "tables.mts", "soak.mts")
+        "--types", "node", "app.mts", "tables.mts", "soak.mts")
 
 
 def require(language: str, may_install: bool) -> None:

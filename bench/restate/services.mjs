@@ -4,13 +4,6 @@ import { createServer } from "node:http2";
 import { createRequire } from "node:module";
 import process from "node:process";
 
-// The SDK needs this function of Node.js 22, which is newer than Debian's.
-Promise.withResolvers ??= () => {
-  const parts = {};
-  parts.promise = new Promise((resolve, reject) => Object.assign(parts, { resolve, reject }));
-  return parts;
-};
-
 // The SDK is installed in the working directory, not beside this file.
 const restate = createRequire(`${process.cwd()}/`)("@restatedev/restate-sdk");
 

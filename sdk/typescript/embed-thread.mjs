@@ -7,9 +7,7 @@ const { outputFiles: [script] } = buildSync({
   entryPoints: ["build/lib/worker/lease-thread.js"],
   bundle: true,
   platform: "node",
-  target: "node18",
-  // In an evaluated script, import() crashes older Node.js versions after a garbage collection.
-  supported: { "dynamic-import": false },
+  target: "node26",
   write: false,
 });
 writeFileSync("build/lib/worker/lease-script.js",

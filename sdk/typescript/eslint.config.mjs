@@ -1,13 +1,18 @@
 import js from "@eslint/js";
+import { defineConfig } from "eslint/config";
 import tseslint from "typescript-eslint";
 
-export default tseslint.config(
+export default defineConfig(
   { ignores: ["build", "eslint.config.mjs", "embed-thread.mjs"] },
   js.configs.recommended,
   tseslint.configs.recommendedTypeChecked,
   {
     languageOptions: { parserOptions: { projectService: true } },
-    rules: { "max-len": ["error", 100], curly: ["error", "multi-line"], eqeqeq: "error" },
+    rules: {
+      "max-len": ["error", 100], curly: ["error", "multi-line"], eqeqeq: "error",
+      // A message quotes the error that it replaces, so a cause would be shown twice.
+      "preserve-caught-error": "off",
+    },
   },
   {
     // These also run in browsers.

@@ -42,7 +42,7 @@ def install(project):
     (project / "package.json").write_text('{"type": "module"}\n')
     archive = run(["npm", "pack", "--silent", "--ignore-scripts", str(SDK)], project).strip()
     linked = [str(SDK / "node_modules" / name) for name in ("zod", "typescript", "@types/node")]
-    run(["npm", "install", "--offline", "--ignore-scripts", "--no-audit", "--install-links=false",
+    run(["npm", "install", "--offline", "--ignore-scripts", "--no-audit",
          f"./{archive}", *linked], project)
 
 

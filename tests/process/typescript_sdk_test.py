@@ -86,7 +86,7 @@ class TypeScriptSdkTest(unittest.TestCase):
         self.assertTrue(blocks)
         (self.project / "examples.ts").write_text(IMPORTS + "".join(blocks), encoding="utf-8")
         run(["node_modules/.bin/tsc", "--noEmit", "--strict", "--skipLibCheck",
-             "--module", "nodenext", "examples.ts"], self.project)
+             "--module", "nodenext", "--types", "node", "examples.ts"], self.project)
 
     def test_a_page_of_another_origin_signs_in_calls_and_watches_a_cpp_actor(self):
         (self.project / "index.html").write_text(PAGE, encoding="utf-8")

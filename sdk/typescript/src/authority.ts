@@ -9,7 +9,7 @@ type Https = typeof import("node:https");
 /** Options of a TLS connection. An agent keeps the connections of each `ca` apart. */
 export interface Trust {
   ca: string;
-  /** An intermediate CA can be trusted without its root. Node.js before 20.18 ignores this. */
+  /** An intermediate CA can be trusted without its root. */
   allowPartialTrustChain: true;
 }
 
@@ -43,7 +43,7 @@ export function fetchTrusting(path: string | undefined): Fetch {
     } catch (error) {
       throw new TroupeError("invalid_argument", `the TLS authority ${messageOf(error)}`);
     }
-    agent ??= new https.Agent({ keepAlive: true, noDelay: true });
+    agent ??= new https.Agent({ keepAlive: true });
     const { body, ...head } = options;
     const all = { ...head, ...file.current(), agent: options.keepalive ?? agent };
     return new Promise((resolve, reject) => {

@@ -53,10 +53,7 @@ export interface Network {
 }
 
 function newKey(): string {
-  const { crypto } = globalThis as { crypto?: { getRandomValues(into: Uint32Array): Uint32Array } };
-  // Node.js 18 has no global `crypto`. A key must be unique, but is no secret.
-  const words = crypto?.getRandomValues(new Uint32Array(4)) ??
-    Uint32Array.from({ length: 4 }, () => Math.random() * 2 ** 32);
+  const words = crypto.getRandomValues(new Uint32Array(4));
   return Array.from(words, (word) => word.toString(16).padStart(8, "0")).join("");
 }
 

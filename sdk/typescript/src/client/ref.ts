@@ -327,7 +327,7 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
   async result({ timeoutMs = Infinity, signal }: RequestOptions = {}): Promise<OutcomeOut<W>> {
     const deadline = this.network.clock.now() + timeoutMs;
     const goal = { what: `the result of ${this.type.name}/${this.key}`, deadline, run: this };
-    return this.network.wait(() => this.#result(goal as Goal, timeoutMs, signal), goal as Goal);
+    return this.network.wait(() => this.#result(goal, timeoutMs, signal), goal as Goal);
   }
 
   async #result(goal: Goal, timeoutMs: number, signal?: AbortSignal): Promise<OutcomeOut<W>> {
@@ -347,7 +347,6 @@ export class WorkflowRef<W> extends ActorRef<RunDeclaration<W>> {
       const { value, cursor, hasWaited } = read;
       const status = value as Status<W>;
       goal.status = value as Status<unknown>;
-      // eslint-disable-next-line @typescript-eslint/no-unsafe-return -- Zod's generic output type
       if (status.phase === "completed") return status.result as OutcomeOut<W>;
       if (status.phase === "failed") {
         throw new TroupeError("refused", status.error, { reason: "run_failed" });

@@ -11,12 +11,10 @@ const SURROGATE = /\p{Surrogate}/gu;
 /** Like JSON.parse, but an integer that a number cannot hold becomes a bigint. */
 export function parseJson(text: string): unknown {
   if (!LONG_NUMBER.test(text)) return JSON.parse(text);
-  // Before Node.js 21, a reviver cannot see a number's digits, so they travel in a marked string.
-  const mark = `bigint${Math.random()}:`;
-  const marked = text.replace(STRING_OR_NUMBER, (token) =>
-    /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${mark}${token}"` : token);
-  return JSON.parse(marked, (_, value: unknown) =>
-    typeof value === "string" && value.startsWith(mark) ? BigInt(value.slice(mark.length)) : value);
+  return JSON.parse(text, (_, value: unknown, context?: object) => {
+    const { source = "" } = context as { source?: string };
+    return !Number.isSafeInteger(value) && /^-?\d+$/.test(source) ? BigInt(source) : value;
+  });
 }
 
 /** An upper bound of the number of values in JSON text. */

@@ -74,14 +74,8 @@ export const TIME = scalar(
 export const BYTES = scalar(
   "bytes",
   '""',
-  (value: Uint8Array) => {
-    let binary = "";
-    for (let from = 0; from < value.length; from += 8192) {
-      binary += String.fromCharCode(...value.subarray(from, from + 8192));
-    }
-    return `"${btoa(binary)}"`;
-  },
-  (json) => (typeof json === "string" ? Uint8Array.from(atob(json), (c) => c.charCodeAt(0)) : json),
+  (value: Uint8Array) => `"${value.toBase64()}"`,
+  (json) => (typeof json === "string" ? Uint8Array.fromBase64(json) : json),
 );
 
 export function integer(type: string): Format {

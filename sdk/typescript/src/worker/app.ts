@@ -118,7 +118,7 @@ export class App {
     checkOptions(options, ["cancellation", "stepTimeoutMs"], type.name);
     checkCancellation(options, type.name);
     const implementations = implementWorkflow({
-      type: type as unknown as Workflow,
+      type,
       run: run as unknown as WorkflowFunction,
       retentionMs: this.#options.workflowRetentionMs ?? WEEK_MS,
       stepTimeoutMs: options.stepTimeoutMs ?? 60_000,

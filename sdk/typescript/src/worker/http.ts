@@ -38,7 +38,7 @@ export class Connections {
     if (authority && url.protocol === "https:") {
       this.#authority = new WatchedFile(fs, authority, trusting);
     }
-    this.#agent = new this.#module.Agent({ keepAlive: true, noDelay: true });
+    this.#agent = new this.#module.Agent({ keepAlive: true });
     ({ hostname: this.#host, port: this.#port } = urlToHttpOptions(url));
     this.#prefix = url.pathname.replace(/\/$/, "");
   }

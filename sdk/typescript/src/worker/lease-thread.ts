@@ -42,7 +42,7 @@ function renew(blockedMs: number): void {
 
 /** The inspector interrupts the main thread, and evaluates on top of its current stack. */
 async function blockingLine(): Promise<string | undefined> {
-  const session = new (await import("node:inspector")).Session();
+  const session = new (process.getBuiltinModule("node:inspector").Session)();
   session.connectToMainThread();
   const stack = await new Promise<unknown>((resolve) => {
     session.post("Runtime.evaluate", { expression: "new Error().stack" },

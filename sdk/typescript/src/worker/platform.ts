@@ -45,7 +45,7 @@ export const realPlatform: Platform = {
     const findsLine = process.env.TROUPE_BLOCKING_LINE === "1";
     const workerData = { memory, ownFolder: OWN_FOLDER, findsLine };
     const thread = new Thread(LEASE_SCRIPT, { eval: true, workerData, execArgv: [] });
-    thread.on("error", (error) => log.warn(
+    thread.on("error", (error: Error) => log.warn(
       `troupe: a handler that blocks for a second may run twice: ${error.message}`));
     return () => thread.terminate();
   },

@@ -69,11 +69,7 @@ export function resultCodec(schema: z.ZodType): Codec {
 }
 
 export function hash(text: string): string {
-  // From Node.js 20.12. It takes a third of the time, because it creates no native object.
-  const { hash: hashOnce } = crypto as { hash?: (name: string, text: string, as: "hex") => string };
-  const digest =
-    hashOnce?.("sha256", text, "hex") ?? crypto.createHash("sha256").update(text).digest("hex");
-  return digest.slice(0, 32);
+  return crypto.hash("sha256", text).slice(0, 32);
 }
 
 /** From 0 to below 1. */
@@ -140,7 +136,7 @@ export function implementWorkflow(code: WorkflowCode): Implementation[] {
   const result = z.object({ state: z.string(), text: z.string() });
   const internal = { run: { params: effectRequest, result } };
   return [
-    { ...implement(code.type as unknown as Actor, 0), workflow: code },
+    { ...implement(code.type, 0), workflow: code },
     { ...implement(actor(stepTypeOf(code.type.name), { internal }), 1),
       timeoutMs: code.stepTimeoutMs },
   ];

@@ -11,4 +11,3 @@ for (const timeoutMs of process.argv.slice(2).map(Number)) {
     .catch((error: unknown) => (error as TroupeError).code));
 }
 console.log(JSON.stringify(outcomes));
-process.exit();

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
-import { randomUUID } from "node:crypto";
+import { randomUUID, randomUUIDv7 } from "node:crypto";
 import { once } from "node:events";
 import { mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
@@ -255,6 +255,7 @@ test("a function that a replay would not repeat fails the test with its line", a
     [async (w) => [await w.sleep(1), new Date().getDay() > 9], /calls new Date\(\)/],
     [async (w) => w.sleep(Math.random() < 2 ? 1 : 2), /calls Math.random\(\)/],
     [(w) => w.step(randomUUID(), () => 1), /calls randomUUID\(\)/],
+    [(w) => w.step(randomUUIDv7(), () => 1), /calls randomUUIDv7\(\)/],
     [(w) => ((at) => w.step("a", () => at))(library()), /at is \d+, but.*It reaches Date/],
     [(w) => w.sleep(++executions).then(), /step 1 \(sleep\) now has other arguments/],
     [async (w) => {

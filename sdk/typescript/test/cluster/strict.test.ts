@@ -2,8 +2,6 @@
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";
-import v8 from "node:v8";
-import vm from "node:vm";
 import { actor, App, Reject, workflow, type WorkflowContext } from "troupe";
 import { Simulation } from "troupe/testing";
 import * as z from "zod";
@@ -36,11 +34,6 @@ async function shipLater(w: Context): Promise<void> {
   await w.step("ship", note, "ship");
 }
 
-interface Temporal {
-  Now: { instant(): { epochMilliseconds: number } };
-}
-const temporal = globalThis as unknown as { Temporal?: Temporal };
-
 /** Starts the run `order`. Each run has the function for its key. */
 async function start(
   t: TestContext, bodies: Bodies, failing = "", cancellation: "strict" | "stop" = "strict",
@@ -53,7 +46,7 @@ async function start(
   app.workflow(Job, async (w) => await bodies[w.key]?.(w) ?? null);
   app.actor(Clock, {
     tick: (c) => c.send(Job, "order", "start", {}, { reuseKey: true }),
-    read: () => temporal.Temporal?.Now.instant().epochMilliseconds ?? 0,
+    read: () => Temporal.Now.instant().epochMilliseconds,
   });
   const sim = await Simulation.start(app, { nodes: 1 });
   t.after(() => sim.close());
@@ -261,9 +254,6 @@ void test("a handler starts a run again after its end", async (t) => {
 });
 
 void test("a handler reads the virtual time from Temporal.Now", async (t) => {
-  v8.setFlagsFromString("--harmony-temporal");
-  temporal.Temporal ??= vm.runInNewContext("globalThis.Temporal") as Temporal | undefined;
-  if (!temporal.Temporal) return t.skip("this runtime has no Temporal");
   const { sim } = await start(t, {});
   await sim.advance(2 * DAY_MS);
   const readMs = await sim.client.ref(Clock, "c").call("read", {});

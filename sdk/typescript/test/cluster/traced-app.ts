@@ -6,14 +6,14 @@ import { context, propagation, SpanStatusCode, trace } from "@opentelemetry/api"
 import { AsyncLocalStorageContextManager } from "@opentelemetry/context-async-hooks";
 import { W3CTraceContextPropagator } from "@opentelemetry/core";
 import {
-  BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor,
-} from "@opentelemetry/sdk-trace-base";
+  InMemorySpanExporter, SimpleSpanProcessor, TracerProvider,
+} from "@opentelemetry/sdk-trace";
 import { actor, App, attempt, Retry, workflow } from "troupe";
 import * as z from "zod";
 
 export const exporter = new InMemorySpanExporter();
 trace.setGlobalTracerProvider(
-  new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }));
+  new TracerProvider({ spanProcessors: [new SimpleSpanProcessor({ exporter })] }));
 context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable());
 propagation.setGlobalPropagator(new W3CTraceContextPropagator());
 export const tracer = trace.getTracer("user");

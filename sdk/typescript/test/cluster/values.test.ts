@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import OpenAI from "openai";
 import { actor, App, type Client, double, workflow } from "troupe";
 import { TestCluster } from "troupe/testing";
@@ -103,8 +103,9 @@ test("values on a node", async (t) => {
 
   await t.test("generated ones come back equal, or are rejected by name", async () => {
     const app = new App("generated");
-    const sampled = [1, 2].flatMap((depth) => fc.sample(types(depth), { seed: 1, numRuns: 30 }));
-    const checks = [...LEAVES, ...sampled]
+    const sampled =
+      await Promise.all([1, 2].map((depth) => fc.sample(types(depth), { seed: 1, numRuns: 30 })));
+    const checks = [...LEAVES, ...sampled.flat()]
       .map(([schema, values], index) => [declare(app, `T${index}`, schema), values] as const);
     let equal = 0;
     await serve(app, async (client) => {

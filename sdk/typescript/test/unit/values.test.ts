@@ -225,7 +225,8 @@ test("a declaration that cannot be stored fails at once", () => {
       { message: cause, stack: /values\.test\.ts/ });
   }
   assert.throws(() => actor("A", { api: { a: {} }, queries: { a: {} } }), /twice/);
-  assert.throws(() => actor("A", { api: { a: { parms: z.object({}) } as object } }), /"parms"/);
+  // @ts-expect-error: JavaScript has no compiler to find this
+  assert.throws(() => actor("A", { api: { a: { parms: z.object({}) } } }), /"parms"/);
   assert.throws(() => actor("a-b", {}), /cannot name/);
   const Strict = actor("A", { state: z.object({ mail: z.email() }) });
   assert.throws(() => new App("a").actor(Strict, {}), /add a default to A\.mail/);

@@ -136,7 +136,7 @@ export class Trial {
   always<D extends ActorDeclaration>(
     type: Actor<D>, name: string, holds: (state: State<D>, key: string) => boolean,
   ): void {
-    this.#declare("always", () => this.#invariants.push({ type: type as Actor, name, holds }));
+    this.#declare("always", () => this.#invariants.push({ type, name, holds }));
   }
 
   /** Replaces the action of every step with this name. That of an undo step is "undo NAME". */

@@ -12,9 +12,6 @@ import type { Process } from "./world.js";
 /** Node.js has no public way to read a timer's delay. */
 type Timer = NodeJS.Timeout & { _idleTimeout?: number; _destroyed?: boolean };
 
-/** Node.js 18 has it, but not its types. */
-type WithResources = { getActiveResourcesInfo(): string[] };
-
 export class Activity {
   /** How many of its calls wait for the simulation. */
   virtualWaits = 0;
@@ -131,7 +128,7 @@ export class Activities {
       waitedMs += Math.min(performance.now() - began, POLL_MS_MAX);
       if (this.#pending.size < count) waitedMs = 0;
       if (waitedMs < GRACE_MS) continue;
-      const resources = (process as unknown as WithResources).getActiveResourcesInfo();
+      const resources = process.getActiveResourcesInfo();
       const hasIo = resources.some((name) => OPEN_IO.test(name));
       const hasTimers = resources.filter((name) => name === "Timeout").length > polls;
       for (const activity of this.#working()) {

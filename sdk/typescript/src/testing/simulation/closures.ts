@@ -2,7 +2,6 @@
 // inspector, within this thread.
 
 import type { Session } from "node:inspector";
-import { createRequire } from "node:module";
 import { runInThisContext } from "node:vm";
 
 type Post = (method: string, params: object) => {
@@ -53,9 +52,7 @@ function scopeReaderOf(session: Session): ScopeReader {
 function readScopes(target: object): Scopes | undefined {
   if (reader) return reader(target);
   try {
-    const inspector =
-      createRequire(process.execPath)("node:inspector") as { Session: typeof Session };
-    const session = new inspector.Session();
+    const session = new (process.getBuiltinModule("node:inspector").Session)();
     session.connect();
     reader = scopeReaderOf(session);
   } catch {

@@ -2,7 +2,6 @@
 // a paused debugger shows that, in the frame that has made the function.
 
 import type { Debugger, Runtime, Session } from "node:inspector";
-import { createRequire } from "node:module";
 
 const BOX = 'globalThis[Symbol.for("troupe")]';
 const receivers = new WeakMap<object, unknown>();
@@ -24,8 +23,7 @@ function isInOrder(one?: Debugger.Location, other?: Debugger.Location): boolean 
 /** Not while a user's debugger may be attached, which would stop at each pause. */
 function connect(): Session | undefined {
   if (session || !process.features.inspector) return session;
-  const inspector = createRequire(process.execPath)("node:inspector") as
-    { Session: typeof Session; url(): string | undefined };
+  const inspector = process.getBuiltinModule("node:inspector");
   if (inspector.url()) return undefined;
   session = new inspector.Session();
   session.connect();

@@ -106,28 +106,19 @@ function watchDates(): Undo[] {
     return timeMs === undefined ? target() : String(new Date(timeMs));
   }
   const undos = [watch(Date, "now", "Date.now()"),
-    wrap(globalThis, "Date", { construct, apply } as ProxyHandler<Callable>)];
+    wrap(globalThis, "Date", { construct, apply })];
   // So that `date.constructor === Date` stays true.
   prototype.constructor = Date;
   return [...undos, () => void (prototype.constructor = original)];
 }
 
-interface TemporalApi {
-  Now: { timeZoneId?(): unknown; timeZone?(): unknown };
-  Instant: {
-    fromEpochMilliseconds(ms: number): { toZonedDateTimeISO(zone: unknown): TemporalTime };
-  };
-}
-type TemporalTime = Record<"toPlainDateTime" | "toPlainDate" | "toPlainTime", () => unknown>;
-
-/** `Temporal.Now` reads the system's clock without `Date`. Earlier runtimes lack it. */
+/** `Temporal.Now` reads the system's clock without `Date`. */
 function watchTemporal(): Undo[] {
-  const temporal = Reflect.get(globalThis, "Temporal") as TemporalApi | undefined;
-  if (!temporal) return [];
-  const { Now, Instant } = temporal;
-  const zoned = (timeMs: number, zone = Now.timeZoneId?.() ?? Now.timeZone?.()): TemporalTime =>
+  if (typeof Temporal === "undefined") return []; // It is optional in a build of Node.js.
+  const { Now, Instant } = Temporal;
+  const zoned = (timeMs: number, zone = Now.timeZoneId()): Temporal.ZonedDateTime =>
     Instant.fromEpochMilliseconds(timeMs).toZonedDateTimeISO(zone);
-  const forms: Record<string, (timeMs: number, zone: unknown) => unknown> = {
+  const forms: Record<string, (timeMs: number, zone?: string) => unknown> = {
     instant: (timeMs) => Instant.fromEpochMilliseconds(timeMs),
     zonedDateTimeISO: zoned,
     plainDateTimeISO: (timeMs, zone) => zoned(timeMs, zone).toPlainDateTime(),
@@ -138,7 +129,7 @@ function watchTemporal(): Undo[] {
     function apply(target: Callable, self: unknown, args: unknown[]): unknown {
       const timeMs = noteRead(`Temporal.Now.${name}()`, apply, true);
       return timeMs === undefined
-        ? Reflect.apply(target, self, args) : form(Math.floor(timeMs), args[0]);
+        ? Reflect.apply(target, self, args) : form(Math.floor(timeMs), args[0] as string);
     }
     return wrap(Now, name, { apply });
   });
@@ -152,7 +143,7 @@ export const watchReads = shared(() => {
     watch(performance, "now", "performance.now()"),
     watch(process.hrtime, "bigint", "process.hrtime.bigint()"),
     watch(process, "hrtime", "process.hrtime()"),
-    ...["randomUUID", "randomBytes", "randomInt", "randomFillSync"]
+    ...["randomUUID", "randomUUIDv7", "randomBytes", "randomInt", "randomFillSync"]
       .map((one) => watch(crypto, one)),
     ...["randomUUID", "getRandomValues"].map((one) => watch(crypto.webcrypto, one)),
   ];

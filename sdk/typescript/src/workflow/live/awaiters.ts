@@ -1,10 +1,6 @@
 // Finds out what awaits a promise, which the language hides. Independent of workflows.
 
-export type Frame = NodeJS.CallSite & {
-  isAsync(): boolean;
-  getEnclosingLineNumber(): number | null;
-  getEnclosingColumnNumber(): number | null;
-};
+export type Frame = NodeJS.CallSite;
 
 const FRAMES_MAX = 50;
 
@@ -46,5 +42,6 @@ export function watchHandlers(promise: Promise<unknown>, note: () => void): void
   const { constructor } = promise;
   const inherited = Object.getPrototypeOf(promise) as object;
   const get = (): unknown => (notes.splice(0).forEach((one) => one()), constructor);
+  // eslint-disable-next-line @typescript-eslint/no-base-to-string -- a descriptor, not a function
   Reflect.setPrototypeOf(promise, Object.create(inherited, { constructor: { get } }) as object);
 }

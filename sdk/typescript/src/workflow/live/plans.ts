@@ -150,7 +150,7 @@ export function planResult(code: WorkflowCode, type: Workflow, key: string): Pla
 
 export function planChild(code: WorkflowCode, child: Workflow, key: string, input: unknown): Plan {
   const { request, members } =
-    planMessage(code, "call", child as unknown as Actor, key, "start", input);
+    planMessage(code, "call", child, key, "start", input);
   const { decode } = planResult(code, child, key);
   return { request: { ...request, do: "child", name: child.name }, members, decode };
 }
