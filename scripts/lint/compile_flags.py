@@ -44,4 +44,5 @@ def flags_of(path: str, known: dict[str, Flags]) -> Flags:
     """Its own flags, or those of the source with the longest common path prefix."""
     if path in known:
         return known[path]
-    return known[max(known, key=lambda other: len(os.path.commonprefix([path, other])))]
+    prefixes = (path[:end] for end in range(len(path), -1, -1))
+    return next(known[other] for prefix in prefixes for other in known if other.startswith(prefix))

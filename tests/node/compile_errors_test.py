@@ -34,7 +34,7 @@ void use(with_late to) { send(to); }
 def main() -> int:
     source = "#include <troupe/caf.hpp>\n" + VALID + "".join(
         f"namespace mistake_{i} {{ {code} }}\n" for i, code in enumerate(MISTAKES.values()))
-    output = subprocess.run([sys.argv[1], "-std=c++20", f"-I{ROOT}", "-fdiagnostics-color=never",
+    output = subprocess.run([sys.argv[1], "-std=c++23", f"-I{ROOT}", "-fdiagnostics-color=never",
                              "-fsyntax-only", "-x", "c++", "-"], input=source, text=True,
                             capture_output=True, check=False).stderr
     errors = re.findall(r"error: (.*)", output)

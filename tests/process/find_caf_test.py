@@ -8,7 +8,7 @@ import unittest
 from programs import ROOT
 
 PROJECT = f"""
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(finder NONE)
 list(APPEND CMAKE_MODULE_PATH "{ROOT}/cmake")
 add_library(CAF::core INTERFACE IMPORTED)  # defining the real target needs a compiler

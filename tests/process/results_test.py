@@ -13,7 +13,7 @@ PRESETS = """{"version": 6,
  "configurePresets": [{"name": "release", "generator": "Ninja", "binaryDir": "build/release"}],
  "buildPresets": [{"name": "release", "configurePreset": "release"}],
  "testPresets": [{"name": "release", "configurePreset": "release"}]}"""
-PROJECT = """cmake_minimum_required(VERSION 3.25)
+PROJECT = """cmake_minimum_required(VERSION 4.4)
 project(sample CXX)
 enable_testing()
 add_executable(broken broken.cpp)
@@ -42,7 +42,7 @@ class ScriptsCase(unittest.TestCase):
     def write_project(self, commands):
         (self.folder / "CMakePresets.json").write_text(PRESETS)
         (self.folder / "CMakeLists.txt").write_text(
-            "cmake_minimum_required(VERSION 3.25)\nproject(sample NONE)\nenable_testing()\n"
+            "cmake_minimum_required(VERSION 4.4)\nproject(sample NONE)\nenable_testing()\n"
             + commands)
 
     def reruns(self, stages):
@@ -155,8 +155,8 @@ class RerunTest(ScriptsCase):
     def test_the_failed_tests_of_an_sdk_are_named_for_each_runner(self):
         for output, only in (("FAILED tests/a.py::test_b[1 2] - why", "'tests/a.py::test_b'"),
                              ("ERROR: test_b (__main__.A.test_b) (n=1)", "test_b"),
-                             ("not ok 7 - a lane keeps order", "'a lane keeps order'"),
-                             ("not ok 1 - /sdk/a.test.js", "")):
+                             ("✖ a lane keeps order (0.26ms)", "'a lane keeps order'"),
+                             ("✖ build/a.test.js (80.6ms)", "")):
             stages = (f"a_install() {{ :; }}; a_tests() {{ say '{output}'; false; }};"
                       "check_sdk a tests | count_lines")
             self.assertEqual(self.reruns(stages),

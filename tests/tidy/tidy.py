@@ -5,7 +5,6 @@ tidy.py [ROOT] ends with 1 when something breaks a rule that exceptions.txt does
 """
 
 import collections
-import os
 import pathlib
 import re
 import sys
@@ -193,7 +192,7 @@ def parts_of_include(path: str, included: str) -> tuple[str, str]:
     """The two entries of the deepest common folder: a subfolder ends with a slash, and a module's
     header and source count as one."""
     own, other = (name.rsplit(".", 1)[0].split("/") for name in (path, included))
-    depth = len(os.path.commonprefix([own[:-1], other[:-1]])) + 1
+    depth = 1 + sum(own[:end] == other[:end] for end in range(1, min(len(own), len(other))))
     return ("/".join(own[:depth]) + "/" * (len(own) > depth),
             "/".join(other[:depth]) + "/" * (len(other) > depth))
 

@@ -88,7 +88,7 @@ FIELD_MISTAKES = 5
 
 
 def run(compiler, source, *flags):
-    command = [compiler, "-std=c++20", f"-I{ROOT}", "-fdiagnostics-color=never", *flags]
+    command = [compiler, "-std=c++23", f"-I{ROOT}", "-fdiagnostics-color=never", *flags]
     return subprocess.run([*command, "-x", "c++", "-"], input=source, text=True,
                           capture_output=True, check=False)
 

@@ -16,7 +16,7 @@ ROOT = SAMPLES.parents[3]
 
 def main() -> int:
     compiled = subprocess.run(
-        [sys.argv[1], "-std=c++20", "-isystem", str(ROOT), "-Wall", "-Wextra", "-Wpedantic",
+        [sys.argv[1], "-std=c++23", "-isystem", str(ROOT), "-Wall", "-Wextra", "-Wpedantic",
          "-Wshadow", "-fdiagnostics-color=never", "-fsyntax-only", "-x", "c++", "-"],
         input=f'#include "{SAMPLES}"', text=True, capture_output=True, check=False)
     if compiled.returncode != 0:

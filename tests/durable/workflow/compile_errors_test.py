@@ -54,7 +54,7 @@ def main() -> int:
     source = PRELUDE + "".join(f"namespace mistake_{i} {{ {code} }}\n"
                                for i, code in enumerate(MISTAKES.values())) + DISCARDED_STEPS
     no_limit = ["-ferror-limit=0"] if "clang" in compiler else []
-    command = [compiler, "-std=c++20", f"-I{ROOT}", "-fdiagnostics-color=never", "-fsyntax-only",
+    command = [compiler, "-std=c++23", f"-I{ROOT}", "-fdiagnostics-color=never", "-fsyntax-only",
                *no_limit, "-x", "c++", "-"]
     output = subprocess.run(command, input=source, text=True, capture_output=True,
                             check=False).stderr
