@@ -1,12 +1,17 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(troupe VERSION 0.6.0 LANGUAGES CXX)
-if(POLICY CMP0167)
-  cmake_policy(SET CMP0167 NEW)  # use Boost's own CMake package
+if((CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16) OR
+   (CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 22))
+  message(FATAL_ERROR "Troupe needs GCC 16 or Clang 22, but ${CMAKE_CXX_COMPILER} has version "
+          "${CMAKE_CXX_COMPILER_VERSION}. Delete ${CMAKE_BINARY_DIR}, and name a newer compiler in "
+          "CXX or use the portable build of docs/how-to/build.md.")
 endif()
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+# There are no modules, and scanning for them would preprocess each source twice.
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 # Static libraries build without waiting for their dependencies.
 set(CMAKE_OPTIMIZE_DEPENDENCIES ON)

@@ -22,7 +22,7 @@ if(TROUPE_APPS)
   troupe_compile_together(troupe-bench-nacos ${nacos_loads})
   set_source_files_properties(programs/troupe_bench_nacos.cpp PROPERTIES COMPILE_OPTIONS -O0)
   target_include_directories(troupe-bench-nacos PRIVATE "${PROJECT_SOURCE_DIR}")
-  target_compile_features(troupe-bench-nacos PRIVATE cxx_std_20)
+  target_compile_features(troupe-bench-nacos PRIVATE cxx_std_23)
   target_compile_options(troupe-bench-nacos PRIVATE -Wall -Wextra)
   target_link_libraries(troupe-bench-nacos PRIVATE CLI11::CLI11)
   # Built on request, for bench/actors and bench/workflows.

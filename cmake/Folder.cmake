@@ -90,7 +90,7 @@ function(troupe_folder name)
     $<INSTALL_INTERFACE:include/troupe>
     $<INSTALL_INTERFACE:include>)
   target_link_libraries(troupe_${name} ${scope} ${arg_DEPENDS})
-  target_compile_features(troupe_${name} ${scope} cxx_std_20)
+  target_compile_features(troupe_${name} ${scope} cxx_std_23)
   set_target_properties(troupe_${name} PROPERTIES EXPORT_NAME ${name})
   add_library(troupe::${name} ALIAS troupe_${name})
 endfunction()

@@ -7,7 +7,7 @@ set(troupe_socket_headers <boost/asio/io_context.hpp> <boost/asio/ip/tcp.hpp> <b
 
 # It changes a macro, so a header and its users both need it. CAF and Catch2 use __COUNTER__.
 set(troupe_pedantic -Wpedantic)
-if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 22)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
   list(APPEND troupe_pedantic -Wno-c2y-extensions)
 endif()
 

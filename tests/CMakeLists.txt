@@ -346,7 +346,7 @@ add_library(troupe_linearizability STATIC
   linearizability/order_search.cpp
   linearizability/resolution.cpp)
 target_include_directories(troupe_linearizability PUBLIC "${PROJECT_SOURCE_DIR}")
-target_compile_features(troupe_linearizability PUBLIC cxx_std_20)
+target_compile_features(troupe_linearizability PUBLIC cxx_std_23)
 target_compile_options(troupe_linearizability PRIVATE -Wall -Wextra)
 target_link_libraries(troupe_linearizability PRIVATE nlohmann_json::nlohmann_json)
 
@@ -430,7 +430,7 @@ if(Python3_FOUND)
   add_dependencies(troupe_raft_planted troupe_planted_sources)
   target_include_directories(troupe_raft_planted BEFORE PUBLIC "${planted}"
                              "${PROJECT_SOURCE_DIR}")
-  target_compile_features(troupe_raft_planted PUBLIC cxx_std_20)
+  target_compile_features(troupe_raft_planted PUBLIC cxx_std_23)
 
   # The codec's objects fit: no defect changes the layout of what raft/ declares.
   add_executable(troupe_simulate_planted EXCLUDE_FROM_ALL ${planted_simulation}

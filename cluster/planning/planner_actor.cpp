@@ -58,8 +58,11 @@ class planner {
     proposals_.clear();  // an exception may have left some
     if (const auto term = node_.cluster->leading_term();
         term != (lead_ ? std::optional{lead_->term} : std::nullopt)) {
-      lead_.reset();
-      if (term) lead_.emplace().term = *term;
+      if (term) {
+        lead_.emplace().term = *term;
+      } else {
+        lead_.reset();
+      }
     }
     receive(inbox_.take());
     // A plan must see the results of the previous one.

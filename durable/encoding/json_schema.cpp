@@ -17,7 +17,7 @@ constexpr std::array common_keywords{
     "maximum", "minItems",    "maxItems", "uniqueItems", "multipleOf", "minLength", "maxLength"};
 
 /// Null if it is missing, or if `object` is no object.
-const nlohmann::json& keyword_in(const nlohmann::json& object, const std::string& name) {
+const nlohmann::json& keyword_in(const nlohmann::json& object, std::string_view name) {
   static const nlohmann::json missing;
   const auto found = object.find(name);
   return found == object.end() ? missing : *found;

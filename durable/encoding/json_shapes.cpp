@@ -38,7 +38,7 @@ class shape_check {
 
  private:
   /// Null if there is none, which is also an empty range, and a shape that everything fits.
-  static const json& member(const json& object, const std::string& name) {
+  static const json& member(const json& object, std::string_view name) {
     static const json none;
     const auto found = object.find(name);
     return found == object.end() ? none : *found;

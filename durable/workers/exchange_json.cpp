@@ -128,8 +128,8 @@ class result_reader {
 
  private:
   template <class T>
-  static const T& checked(const raft::expected<const T*, error>& found) {
-    if (!found) throw bad_member{found.error()};
+  static const T& checked(raft::expected<const T*, error> found) {
+    if (!found) throw bad_member{std::move(found).error()};
     return **found;
   }
 
