@@ -1,7 +1,7 @@
 // Wraps global functions while tests need that. A wrapper acts only for an app's code, and passes
 // every other call on.
 
-import { origin, report, watchRejections } from "../worker/rejections.js";
+import { originOf, report, watchRejections } from "../worker/rejections.js";
 
 export type Callable = (...args: unknown[]) => unknown;
 export type Undo = () => void;
@@ -37,9 +37,10 @@ export function shared(install: () => Undo[]): () => Undo {
 /** A workflow may await a failed branch days later, but a test runner would fail the test now. */
 export const claimRejections = shared(() => [watchRejections(), wrap(process, "emit", {
   apply(emit, self, args: unknown[]): unknown {
-    const isOwn = args[0] === "unhandledRejection" && origin.getStore();
+    const [event, reason, promise] = args as [string, unknown, Promise<unknown>];
+    const isOwn = event === "unhandledRejection" && originOf(promise);
     if (!isOwn) return Reflect.apply(emit, self, args);
-    report(args[1], args[2] as Promise<unknown>);
+    report(reason, promise);
     return true;
   },
 })]);

@@ -1,6 +1,6 @@
 // Logs a rejection that nobody awaits with the handler that made it, and keeps the worker alive.
 
-import { AsyncLocalStorage } from "node:async_hooks";
+import { AsyncLocalStorage, createHook } from "node:async_hooks";
 import { inspect } from "node:util";
 import type { Awaited } from "../client/guard.js";
 import { Reject, StepUncertain } from "../errors.js";
@@ -42,6 +42,25 @@ export interface RunScope {
 export const origin = new AsyncLocalStorage<Origin | RunScope>();
 let workers = 0;
 
+const CREATOR = Symbol("troupe");
+type Marked = { [CREATOR]?: Origin | RunScope };
+
+/**
+ * A rejection is reported in the context of the code that has called `reject`, such as the socket
+ * of a connection pool. So each promise notes where it was made. Bun and Deno do not call this.
+ */
+const hook = /* @__PURE__ */ createHook({
+  init(_, type, __, resource: Marked) {
+    const from = type === "PROMISE" && origin.getStore();
+    if (from) resource[CREATOR] = from;
+  },
+});
+
+/** For a promise whose rejection is being reported. */
+export function originOf(promise: Promise<unknown>): Origin | RunScope | undefined {
+  return (promise as Marked)[CREATOR] ?? origin.getStore();
+}
+
 /** Whether Node.js would end the process for a rejection, if it had no listener. */
 function isFatal(): boolean {
   const flags = `${process.execArgv.join(" ")} ${process.env.NODE_OPTIONS}`;
@@ -53,7 +72,7 @@ function isFatal(): boolean {
 function ignore(): void {}
 
 export function report(reason: unknown, promise: Promise<unknown>): void {
-  const from = origin.getStore();
+  const from = originOf(promise);
   if (from && "rejected" in from) return from.rejected(reason, promise);
   const isFailedStep = reason instanceof Reject || reason instanceof StepUncertain;
   if (from && !(from.isReplay && isFailedStep)) {
@@ -73,8 +92,13 @@ export function report(reason: unknown, promise: Promise<unknown>): void {
 
 /** Returns the function to call when the worker has stopped. */
 export function watchRejections(): () => void {
-  if (workers++ === 0) process.on("unhandledRejection", report).on("rejectionHandled", ignore);
+  if (workers++ === 0) {
+    hook.enable();
+    process.on("unhandledRejection", report).on("rejectionHandled", ignore);
+  }
   return () => {
-    if (--workers === 0) process.off("unhandledRejection", report).off("rejectionHandled", ignore);
+    if (--workers > 0) return;
+    hook.disable();
+    process.off("unhandledRejection", report).off("rejectionHandled", ignore);
   };
 }

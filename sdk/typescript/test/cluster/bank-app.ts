@@ -1,10 +1,14 @@
 // The app of the cluster tests.
 
+import { AsyncResource } from "node:async_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
 import { App, Reject } from "troupe";
 import { Account, Transfer } from "./bank.js";
 
 export const app = new App("bank", { shards: 2 });
+
+/** Calls back outside any handler, like a connection that was opened at the start. */
+const pool = AsyncResource.bind((callback: () => void) => void setImmediate(callback));
 
 app.actor(Account, {
   deposit(c, { cents }) {
@@ -22,6 +26,7 @@ app.actor(Account, {
   forget() {
     void Promise.reject(new Reject("lost"));
     void sleep(0).then(() => Promise.reject(new Error("lost too")));
+    void new Promise((_, reject) => pool(() => reject(new Error("lost in a pool"))));
   },
   balance: (c) => c.state.cents,
 });

@@ -29,7 +29,7 @@ test("a bundled worker", async (t) => {
       await account.call("forget");
       assert.equal(await account.call("block", { ms: 2500 }), 1);
       assert.match(worker.output, /event loop has been blocked/);
-      for (const reason of ["Reject: lost", "Error: lost too"]) {
+      for (const reason of ["Reject: lost", "Error: lost too", "Error: lost in a pool"]) {
         assert.match(worker.output, RegExp(`Account.forget of "${format}" did not .*${reason}`));
       }
       await worker.stop();

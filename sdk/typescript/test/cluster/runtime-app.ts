@@ -39,5 +39,18 @@ app.workflow(Races, async (w) => {
   return Promise.race([Promise.all([next(), next()]), w.sleep(30_000)]);
 });
 
+const Stopped = workflow("Stopped", {});
+
+app.workflow(Stopped, async (w) => {
+  const race = w.race([w.sleep(60_000)]);
+  await w.sleep(60_000);
+  await race;
+}).workflow(workflow("Stopping", { result: z.unknown() }), async (w) => {
+  await w.detachedChild(Stopped, "s", {});
+  await w.sleep(50);
+  await w.workflow(Stopped, "s").cancel();
+  await w.workflow(Stopped, "s").result().catch(() => undefined);
+  return (await w.workflow(Stopped, "s").status()).error;
+});
+
 await app.run();
-process.exit();

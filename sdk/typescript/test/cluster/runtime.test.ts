@@ -53,6 +53,10 @@ test("a branch that has lost its race leaves signals to later waits", async (t) 
   assert.deepEqual((await runOnWorker(t, "Races"))[0], [1, 2]);
 });
 
+test("a worker survives the cancellation of a w.race that is not yet awaited", async (t) => {
+  assert.equal((await runOnWorker(t, "Stopping"))[0], "the run was cancelled");
+});
+
 async function outcomesOf(port: number, ...timeoutsMs: number[]): Promise<unknown> {
   const [program = process.execPath, ...args] = runtime ?? [];
   const script = fileURLToPath(new URL("outage-client.js", import.meta.url));

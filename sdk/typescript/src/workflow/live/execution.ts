@@ -950,7 +950,8 @@ export class Execution {
         try {
           resolve(read(index, steps[index] as LiveStep));
         } catch (error) {
-          reject(error as Error);
+          // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors -- rethrown
+          reject(error);
         }
       };
       let first: LiveStep | undefined;
@@ -962,7 +963,9 @@ export class Execution {
         if (hasEnded && step.endedAs < (first?.endedAs ?? Infinity)) first = step;
       }
       if (first) return end(steps.indexOf(first));
-      const wait = { steps, isRace, isShielded, settle: resolve, resolve: end, reject };
+      // If nothing awaits it yet, Deno reports the rejection in the context of this call.
+      const fail = (error: unknown): void => origin.run(this.#scope, reject, error);
+      const wait = { steps, isRace, isShielded, settle: resolve, resolve: end, reject: fail };
       this.#waits.add(wait);
       stops?.push(() => this.#waits.remove(wait));
     });
