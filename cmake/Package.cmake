@@ -41,6 +41,10 @@ if(TARGET trouped)
            \"${PROJECT_SOURCE_DIR}/deploy/troupe-backup.timer\"
            DESTINATION /lib/systemd/system)
     endif()" COMPONENT programs)
+  set(CPACK_PRE_BUILD_SCRIPTS "${PROJECT_SOURCE_DIR}/cmake/PackageRuntime.cmake")
+  set(CPACK_TROUPE_COMPILER "${CMAKE_CXX_COMPILER}")
+  set(CPACK_TROUPE_RUNTIME_LICENCE "${PROJECT_BINARY_DIR}/gcc-runtime")
+  configure_file(cmake/gcc-runtime.txt.in "${CPACK_TROUPE_RUNTIME_LICENCE}" @ONLY)
 endif()
 
 set(CPACK_GENERATOR DEB)
@@ -81,5 +85,6 @@ set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_RECOMMENDS
     "libcli11-dev, libcrypt-dev, libjemalloc-dev, libjwt-dev, libmariadb-dev, libnghttp2-dev, libyaml-dev, libzip-dev, nlohmann-json3-dev, prometheus-cpp-dev, zlib1g-dev")
 set(CPACK_COMPONENT_DEVELOPMENT_DESCRIPTION
     "Headers, static libraries, the manual and examples for writing your own
-processors, servers and clients in C++.")
+processors, servers and clients in C++. They need GCC 16 and, for
+find_package, CMake 4.4, which Debian 12 and 13 do not provide.")
 include(CPack)

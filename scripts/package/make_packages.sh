@@ -55,8 +55,8 @@ pack_typescript_sdk() (
     npm pack --pack-destination "$WORK/packages"
 )
 
+require_tools python3 node
 install_packages packages-deb.txt
-install_packages_for npm packages-npm.txt
 stage "installing the packaging tools" install_tools
 is_portable || stage "packing the Debian packages" pack_debian
 stage "packing the server for pip and npm" pack_server

@@ -3,12 +3,14 @@
     server_packages.py DEB OUTPUT             needs the Debian packages that DEB was built with
     server_packages.py BUILD PREFIX OUTPUT    for a portable build, whose libraries are in PREFIX
 
-The tools of requirements.txt must be on the PATH. Both results contain the same files:
+patchelf and the tools of requirements.txt must be on the PATH. Both results have these files:
 
     bin/                   the programs, which load their libraries from ../lib
-    lib/                   the shared libraries that the manylinux standard does not guarantee
+    lib/                   all the shared libraries that they need, except glibc
     lib/troupe-mariadb/    libmariadb's plugins; nacos/naming/probes/mysql_probe.cpp loads them
     licenses/              in the wheel, under its .dist-info
+
+auditwheel cannot do this: it always takes libstdc++ from the system, whose copy may be too old.
 """
 
 import json
@@ -25,17 +27,19 @@ import conda_libraries
 HERE = pathlib.Path(__file__).resolve().parent
 PROGRAMS = ("trouped", "troupectl", "troupe-simulator")
 NPM_PROCESSORS = {"x86_64": "x64", "aarch64": "arm64"}
+GLIBC = re.compile(r"lib(c|m|dl|rt|pthread|resolv|util)\.so|ld-linux")
 # A build on Debian 12 must run on Ubuntu 22.04. Others are tagged with whatever they need.
 ON_DEBIAN_12 = platform.freedesktop_os_release().get("VERSION_CODENAME") == "bookworm"
-PLATFORM = f"manylinux_2_35_{platform.machine()}" if ON_DEBIAN_12 else "auto"
+UBUNTU_22_GLIBC = 35
 SUMMARY = "The Troupe server trouped and its command-line client troupectl"
 COMMON_LICENCE = re.compile(r"/usr/share/common-licenses/[\w.+-]*\w")
-NOTICE = """Troupe is licensed under Apache 2.0; see LICENSE. This package also contains code of the
-Debian packages below. Each has its licence in the file of its name, and common-licenses/ has the
-texts that these files refer to. Their source code is at https://snapshot.debian.org/.
+NOTICE = """Troupe is licensed under Apache 2.0; see LICENSE. This package also contains GCC's
+runtime libraries, see gcc-runtime, and code of the Debian packages below. Each has its licence in
+the file of its name, and common-licenses/ has the texts that these files refer to. The source code
+of the Debian packages is at https://snapshot.debian.org/.
 
-The libraries in lib/ are linked dynamically, and you may replace them. Only their names and
-library search paths were changed. If this folder has arc4random.c, libcrypt was linked from that
+The libraries in lib/ are linked dynamically, and you may replace them. Only the search paths of
+Debian's libraries were changed. If this folder has arc4random.c, libcrypt was linked from that
 file and Debian's libcrypt.a.
 
 """
@@ -66,7 +70,7 @@ def write_wheel(programs: list[pathlib.Path], plugins: list[pathlib.Path], versi
         "License: Apache-2.0, and the licences of the libraries in licenses/NOTICE\n")
     (info / "WHEEL").write_text("Wheel-Version: 1.0\nGenerator: troupe\nRoot-Is-Purelib: false\n"
                                 f"Tag: py3-none-linux_{platform.machine()}\n")
-    # Not files in .data/scripts: auditwheel's launchers for those fail after pip install --user.
+    # Not files in .data/scripts, whose path to the libraries depends on how pip installs them.
     (info / "entry_points.txt").write_text(
         "[console_scripts]\n"
         + "".join(f"{name} = troupe_server:{name.replace('-', '_')}\n" for name in PROGRAMS))
@@ -84,42 +88,70 @@ def link_libcrypt(folder: pathlib.Path) -> None:
         f"-Wl,-soname,libcrypt.so.1,--version-script,{exports},-z,defs,-z,now")
 
 
-def add_libraries(tree: pathlib.Path, work: pathlib.Path) -> pathlib.Path:
-    """Returns another unpacked wheel, tagged with the oldest systems that can run it."""
-    run("wheel", "pack", tree, "--dest-dir", work)
-    if ON_DEBIAN_12:
-        link_libcrypt(work)
-    try:
-        run("env", f"AUDITWHEEL_LD_LIBRARY_PATH={work}", "auditwheel", "repair", "--plat", PLATFORM,
-            "--lib-sdir", "/lib", "--zip-compression-level", "0",
-            "--wheel-dir", work / "repaired", only(work, "*.whl"))
-    except subprocess.CalledProcessError:
-        sys.exit(f"cannot pack the server for the platform {PLATFORM}. If symbols are too recent, "
-                 "`objdump -p` shows the versions that each program and library needs.")
-    run("wheel", "unpack", only(work / "repaired", "*.whl"), "--dest", work / "unpacked")
-    return only(work / "unpacked", "*")
+def add_libraries(wheel: pathlib.Path, folders: list[pathlib.Path]) -> list[pathlib.Path]:
+    """Copies each needed library from the first folder that has it. Returns every binary."""
+    package = wheel / "troupe_server"
+    binaries = [*package.glob("bin/*"), *package.glob("lib/*/*.so")]
+    for binary in binaries:  # the list grows
+        binary.chmod(0o755)
+        for name in run("patchelf", "--print-needed", binary).split():
+            copy = package / "lib" / name
+            if GLIBC.match(name) or copy.exists():
+                continue
+            found = [folder / name for folder in folders if (folder / name).exists()]
+            if not found:
+                sys.exit(f"{binary.name} needs {name}, which is in none of "
+                         + ", ".join(map(str, folders)))
+            shutil.copy(found[0], copy)
+            binaries.append(copy)
+    return binaries
 
 
-def debian_package_of(library: pathlib.Path) -> str:
-    name = re.sub(r"-[0-9a-f]{8}\.", ".", library.name, count=1)  # auditwheel adds a hash
-    multiarch = run("dpkg-architecture", "--query", "DEB_HOST_MULTIARCH")
-    return run("dpkg-query", "--search", f"*/lib/{multiarch}/{name}").split(":")[0]
+def set_search_paths(wheel: pathlib.Path, binaries: list[pathlib.Path]) -> None:
+    for binary in binaries:
+        path = (wheel / "troupe_server/lib").relative_to(binary.parent, walk_up=True)
+        run("patchelf", "--force-rpath", "--set-rpath", f"$ORIGIN/{path}", binary)
+
+
+def needed_glibc(binary: pathlib.Path) -> int:
+    """The minor version, such as 28 for glibc 2.28."""
+    text = run("objdump", "--private-headers", binary).replace("GLIBC_ABI_DT_RELR", "GLIBC_2.36")
+    return max(map(int, re.findall(r"\bGLIBC_2\.(\d+)", text)), default=0)
+
+
+def add_tag(wheel: pathlib.Path, binaries: list[pathlib.Path]) -> None:
+    """Tags the wheel with the newest glibc that any binary needs."""
+    newest = max(binaries, key=needed_glibc)
+    glibc = needed_glibc(newest)
+    if ON_DEBIAN_12 and glibc > UBUNTU_22_GLIBC:
+        sys.exit(f"{newest.name} needs glibc 2.{glibc}, but the server must run with "
+                 f"2.{UBUNTU_22_GLIBC}; `objdump -T` shows the version of each symbol")
+    file = only(wheel, "*.dist-info") / "WHEEL"
+    file.write_text(file.read_text().replace("-linux_", f"-manylinux_2_{glibc}_"))
+
+
+def debian_libraries() -> pathlib.Path:
+    return pathlib.Path("/usr/lib", run("dpkg-architecture", "--query", "DEB_HOST_MULTIARCH"))
 
 
 def write_licences(root: pathlib.Path, libraries: pathlib.Path, folder: pathlib.Path) -> None:
     documents = root / "usr/share/doc/troupe"
-    packages = {path.name for path in (documents / "licenses").iterdir()}
-    packages |= {debian_package_of(path) for path in libraries.iterdir() if path.is_file()}
-    (folder / "common-licenses").mkdir(parents=True)
+    shutil.copytree(documents / "licenses", folder)
+    packages = {path.name for path in folder.iterdir()} - {"gcc-runtime"}
+    for library in libraries.glob("*.so*"):
+        if not (root / "usr/lib/troupe" / library.name).exists():
+            pattern = f"*/lib/{debian_libraries().name}/{library.name}"
+            packages.add(run("dpkg-query", "--search", pattern).split(":")[0])
+    for package in packages:
+        shutil.copy(f"/usr/share/doc/{package}/copyright", folder / package)
+    texts = "".join(path.read_text(encoding="utf-8") for path in folder.iterdir())
+    (folder / "common-licenses").mkdir()
+    for common in map(pathlib.Path, set(COMMON_LICENCE.findall(texts))):
+        if common.is_file():
+            shutil.copy(common, folder / "common-licenses")
     shutil.copy(documents / "LICENSE", folder)
     if ON_DEBIAN_12:
         shutil.copy(HERE / "arc4random.c", folder)
-    for package in packages:
-        text = pathlib.Path("/usr/share/doc", package, "copyright").read_text(encoding="utf-8")
-        (folder / package).write_text(text, encoding="utf-8")
-        for common in map(pathlib.Path, COMMON_LICENCE.findall(text)):
-            if common.is_file():
-                shutil.copy(common, folder / "common-licenses")
     sources = run("dpkg-query", "--show", "--showformat",
                   "${Package}: source package ${source:Package} ${source:Version}\n", *packages)
     (folder / "NOTICE").write_text(f"{NOTICE}{sources}\n")
@@ -144,29 +176,34 @@ def pack_for_npm(wheel: pathlib.Path, version: str, folder: pathlib.Path) -> pat
 def wheel_from_debian(deb: pathlib.Path, work: pathlib.Path) -> tuple[pathlib.Path, str]:
     """The unpacked wheel and its version."""
     version = run("dpkg-deb", "--field", deb, "Version")
-    root = work / "debian"
+    root, wheel = work / "debian", work / "wheel"
     run("dpkg-deb", "--extract", deb, root)
     plugins = re.findall(r".*/plugin/\w+\.so$", run("dpkg-query", "--listfiles", "libmariadb3"),
                          re.M)
-    write_wheel([*root.glob("usr/bin/*")], [*map(pathlib.Path, plugins)], version, work / "wheel")
-    wheel = add_libraries(work / "wheel", work)
+    write_wheel([*root.glob("usr/bin/*")], [*map(pathlib.Path, plugins)], version, wheel)
+    if ON_DEBIAN_12:
+        link_libcrypt(work)
+    binaries = add_libraries(wheel, [work, root / "usr/lib/troupe", debian_libraries()])
+    set_search_paths(wheel, binaries)
+    add_tag(wheel, binaries)
     write_licences(root, wheel / "troupe_server/lib", only(wheel, "*.dist-info") / "licenses")
     return wheel, version
 
 
 def wheel_from_portable(build: pathlib.Path, prefix: pathlib.Path,
                         work: pathlib.Path) -> tuple[pathlib.Path, str]:
-    """The unpacked wheel, tagged with the newest glibc that any binary needs, and its version."""
+    """The unpacked wheel and its version."""
     (version,) = re.findall(r"^CMAKE_PROJECT_VERSION:\w+=(.*)",
                             (build / "CMakeCache.txt").read_text(), re.M)
     wheel = work / "wheel"
     write_wheel([build / "apps" / name for name in PROGRAMS],
                 conda_libraries.mariadb_plugins(prefix), version, wheel)
-    binaries = conda_libraries.add_libraries(wheel / "troupe_server", prefix)
-    glibc = max(map(conda_libraries.needed_glibc, binaries))
+    binaries = add_libraries(wheel, [prefix / "lib", prefix / "lib/mariadb"])
+    for binary in binaries:
+        conda_libraries.remove_prefix(binary, prefix)
+    set_search_paths(wheel, binaries)
+    add_tag(wheel, binaries)
     info = only(wheel, "*.dist-info")
-    tagged = (info / "WHEEL").read_text().replace("-linux_", f"-manylinux_2_{glibc}_")
-    (info / "WHEEL").write_text(tagged)
     conda_libraries.write_licences(wheel / "troupe_server/lib", prefix, info / "licenses")
     shutil.copy(HERE.parents[1] / "LICENSE", info / "licenses")
     return wheel, version

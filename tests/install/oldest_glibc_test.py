@@ -1,6 +1,6 @@
 """On Debian 12, packaging rejects a server that would not start with glibc 2.35.
 
-server_packages_test.sh runs this, with scripts/package on the PYTHONPATH and its tools on the PATH.
+server_packages_test.sh runs this, with scripts/package on the PYTHONPATH.
 """
 
 import pathlib
@@ -33,16 +33,21 @@ class OldestGlibcTest(unittest.TestCase):
 
     def pack(self, source: str, *flags: str) -> pathlib.Path:
         compile_c(source, self.work / "trouped", *flags)
-        server_packages.write_wheel([self.work / "trouped"], [], "1", self.work / "wheel")
-        return server_packages.add_libraries(self.work / "wheel", self.work)
+        wheel = self.work / "wheel"
+        server_packages.write_wheel([self.work / "trouped"], [], "1", wheel)
+        server_packages.link_libcrypt(self.work)
+        binaries = server_packages.add_libraries(wheel, [self.work])
+        server_packages.set_search_paths(wheel, binaries)
+        server_packages.add_tag(wheel, binaries)
+        return wheel
 
     def assert_rejected(self, source: str, *flags: str) -> None:
-        with self.assertRaisesRegex(SystemExit, "manylinux_2_35"):
+        with self.assertRaisesRegex(SystemExit, "needs glibc 2.36"):
             self.pack(source, *flags)
 
     def test_a_program_with_libcrypt_is_accepted_and_gets_random_salts(self) -> None:
         program = self.pack(PRINTS_A_SALT, "-lcrypt") / "troupe_server/bin/trouped"
-        self.assertIn(b"../lib/libcrypt-", subprocess.check_output(["ldd", program]))
+        self.assertIn(b"../lib/libcrypt.so", subprocess.check_output(["ldd", program]))
         self.assertNotEqual(subprocess.check_output(program), subprocess.check_output(program))
 
     def test_a_later_function_in_a_program_is_rejected(self) -> None:
@@ -50,9 +55,9 @@ class OldestGlibcTest(unittest.TestCase):
 
     def test_a_later_function_in_a_bundled_library_is_rejected(self) -> None:
         compile_c(CALLS_GLIBC_2_36, self.work / "liblater.so", "-shared", "-fPIC")
-        self.assert_rejected(MAIN, f"-L{self.work}", "-llater", f"-Wl,-rpath,{self.work}")
+        self.assert_rejected(MAIN, f"-L{self.work}", "-llater")
 
-    @unittest.skipUnless(platform.machine() == "x86_64", "Debian 12's linker packs them only there")
+    @unittest.skipUnless(platform.machine() == "x86_64", "older linkers pack them only there")
     def test_packed_relocations_are_rejected(self) -> None:
         self.assert_rejected("int main(void) {}", "-Wl,-z,pack-relative-relocs")
 

@@ -9,7 +9,7 @@ set -u
 cd "$(dirname "${BASH_SOURCE[0]}")/../.." || exit 1
 . tests/install/checks.sh
 BUILD=$(realpath "${1:-build/release}")
-WORK=$(mktemp -d "${TMPDIR:-/tmp}/troupe-package.XXXXXX")
+WORK=$(realpath "$(mktemp -d "${TMPDIR:-/tmp}/troupe-package.XXXXXX")")
 ROOT=$WORK/root
 PACKAGES=$(realpath "${2:-$WORK/packages}")
 NODE=
@@ -51,7 +51,20 @@ keeps_settings() {
 
 # dpkg-shlibdeps generates the library dependencies.
 names_libraries() {
-  grep '^Depends:' "$WORK/control/control" | grep librocksdb | grep -q adduser
+  grep '^Depends:' "$WORK/control/control" | grep librocksdb | grep adduser | grep -vF libstdc++
+}
+
+# A program also starts here with the libraries of the installed compiler, so this checks which
+# ones the loader chooses. With -r, it also resolves every symbol.
+uses_own_runtime() {
+  local program loaded
+  for program in "$ROOT"/usr/bin/*; do
+    loaded=$(ldd -r "$program" 2>&1) || return
+    echo "$loaded"
+    grep -qF "libstdc++.so.6 => $ROOT/" <<<"$loaded" &&
+      grep -qF "libgcc_s.so.1 => $ROOT/" <<<"$loaded" &&
+      ! grep -E 'not found|undefined symbol' <<<"$loaded" || return
+  done
 }
 
 has_sound_scripts() {
@@ -113,6 +126,7 @@ run_builds_installed_libraries() {
 check "./run build builds every installed library" run_builds_installed_libraries
 [ $# -ge 2 ] || check "cpack builds both packages" pack || exit 1
 check "the Debian packages can be unpacked" unpack || exit 1
+check "they install only into /etc, /lib and /usr" diff <(ls "$ROOT") <(printf '%s\n' etc lib usr)
 check "troupe has the programs, services, settings, log rotation and documentation" \
   has_files usr/bin/trouped usr/bin/troupectl usr/bin/troupe-simulator \
   lib/systemd/system/troupe.service \
@@ -132,7 +146,10 @@ check "both have the licences of the libraries that are compiled in" \
   has_files usr/share/doc/troupe{,-dev}/licenses/{libcli11-dev,nlohmann-json3-dev}
 check "the pages that settings and services refer to are in the packages" cited_pages_exist
 check "changed settings survive an upgrade" keeps_settings
-check "the package depends on the programs' libraries" names_libraries
+check "the package depends on the programs' libraries, except libstdc++" names_libraries
+check "the programs load libstdc++ and libgcc_s from the package" uses_own_runtime
+check "troupe has the licence of those libraries" \
+  grep "GCC RUNTIME LIBRARY EXCEPTION" "$ROOT/usr/share/doc/troupe/licenses/gcc-runtime"
 check "the maintainer scripts are executable and parse" has_sound_scripts
 command -v systemd-analyze >/dev/null && check "systemd takes the unit" verify_unit
 command -v systemd-analyze >/dev/null && check "systemd takes the worker unit" verify_worker_unit

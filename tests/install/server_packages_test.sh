@@ -107,22 +107,25 @@ passes_exit_code() {
   [ $? -eq 2 ]
 }
 
-# is_self_contained FOLDER: takes only the libraries from the system that deploy/README.md names.
+# is_self_contained FOLDER: takes only glibc from the system. It checks the loader's choice,
+# because a program also starts here with the libstdc++ of the installed compiler.
 is_self_contained() {
   local needed
   needed=$(ldd "$1"/bin/* "$1"/lib/troupe-mariadb/*) &&
+    grep -F "libstdc++.so.6 => $1/" <<<"$needed" &&
     ! grep '=>' <<<"$needed" | grep -vF "=> $1/" |
-    grep -vE '^\s(lib(c|m|dl|rt|pthread|resolv|stdc\+\+|gcc_s|atomic|z)\.so|/\S*/ld-linux)'
+    grep -vE '^\s(lib(c|m|dl|rt|pthread|resolv)\.so|/\S*/ld-linux)'
 }
 
-# has_licences FOLDER: of Troupe, of a header-only library, and of libraries under three licences.
+# has_licences FOLDER: of Troupe, of a header-only library, and of libraries under four licences.
 has_licences() {
   if is_portable; then
-    ls "$1"/{LICENSE,NOTICE} "$1"/{caf,nlohmann_json,mariadb-connector-c,rocksdb,openssl}/*
+    ls "$1"/{LICENSE,NOTICE} "$1"/{caf,nlohmann_json,mariadb-connector-c,rocksdb,openssl}/* \
+      "$1"/{libstdcxx,libgcc}/*
     return
   fi
-  ls "$1"/{LICENSE,NOTICE,nlohmann-json3-dev,libmariadb3} "$1"/{librocksdb,libssl}* \
-    "$1"/common-licenses/{Apache-2.0,LGPL-2*}
+  ls "$1"/{LICENSE,NOTICE,nlohmann-json3-dev,libmariadb3,gcc-runtime} "$1"/{librocksdb,libssl}* \
+    "$1"/common-licenses/{Apache-2.0,GPL-3,LGPL-2*}
 }
 
 # names_its_systems FOLDER: the wheel's tag covers the newest glibc symbol, and npm's fields are
@@ -157,13 +160,9 @@ new_project() {
   python3 tests/install/new_project_test.py "$1" "$PACKAGES" "${prefix[@]}"
 }
 
+require_tools python3 node
 install_packages packages-deb.txt
 install_packages packages-sdk.txt
-install_packages_for npm packages-npm.txt
-# Debian 12's Node.js can hang at exit, so every program below gets the SDK's workaround.
-if [[ $(node --version) == v18.* ]]; then
-  export NODE_OPTIONS="${NODE_OPTIONS:-} --require \"$TROUPE_ROOT/sdk/typescript/test/exit.ts\""
-fi
 if [ $# -lt 2 ]; then
   check "the packages are built" scripts/package/make_packages.sh "$BUILD" "$PACKAGES" || exit 1
 fi
@@ -209,12 +208,10 @@ fi
 if is_portable; then
   check "the server needs at most glibc 2.28" \
     grep -E 'manylinux_2_(1[0-9]|2[0-8])_' <(ls "$PACKAGES")
-  check "the server brings libstdc++" ls "$IN_PROJECT/lib/libstdc++.so.6"
 elif grep -qx VERSION_CODENAME=bookworm "$OS_RELEASE"; then
-  check "the server needs at most glibc 2.35" ls "$PACKAGES"/troupe_server-*manylinux_2_35_*.whl
+  check "the server needs at most glibc 2.35" ls "$PACKAGES"/troupe_server-*manylinux_2_3[0-5]_*
   check "packaging rejects a server that needs a later glibc" \
-    env PATH="$TROUPE_ROOT/build/package-tools/bin:$PATH" PYTHONPATH=scripts/package \
-    python3 tests/install/oldest_glibc_test.py
+    env PYTHONPATH=scripts/package python3 tests/install/oldest_glibc_test.py
 fi
 BUNDLED=(env TROUPED="$IN_VENV/bin/trouped" TROUPECTL="$IN_VENV/bin/troupectl"
   PYTHONPATH=tests/process python3 tests/install/bundled_libraries_test.py)
