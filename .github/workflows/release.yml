@@ -28,12 +28,12 @@ jobs:
       TROUPE_PORTABLE: ${{ matrix.portable }}
     steps:
       - uses: actions/checkout@v5
-      - if: matrix.portable == 1
-        run: apt-get update -qq && apt-get install -y -qq ca-certificates
-      - if: matrix.portable == 1
-        uses: mamba-org/setup-micromamba@v3
+      - run: apt-get update -qq && apt-get install -y -qq ca-certificates
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
+      - if: matrix.portable == 0
+        run: scripts/install_tools.sh
       - run: ./run package
       - run: tests/install/server_packages_test.sh build/release build/packages
       - name: Add the Debian release to the file names

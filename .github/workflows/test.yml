@@ -39,6 +39,10 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          init-shell: none
+      - run: scripts/install_tools.sh
       - uses: actions/cache@v5
         with:
           path: ${{ env.CCACHE_DIR }}
@@ -47,11 +51,21 @@ jobs:
       - if: env.RUNS_ALL == 'false'
         run: .ci/run
         timeout-minutes: 90
-      # For the SDKs' tests on other versions of Python and Node.js.
+      # For the Nacos clients. conda-forge's Go and Maven are older than the clients require.
       - if: env.RUNS_ALL == 'true'
-        uses: mamba-org/setup-micromamba@v3
+        uses: actions/setup-go@v6
         with:
-          init-shell: none
+          go-version-file: tests/clients/go/go.mod
+          cache: false
+      - if: env.RUNS_ALL == 'true'
+        name: Install Java and Maven
+        working-directory: /opt
+        run: |
+          micromamba create --yes --prefix "$PWD/java" --override-channels --channel conda-forge \
+            openjdk=25 maven
+          micromamba run --prefix "$PWD/java" mvn --batch-mode --quiet dependency:unpack \
+            -Dartifact=org.apache.maven:apache-maven:3.10.3:tar.gz:bin -DoutputDirectory=.
+          ln -s "$PWD"/java/bin/java "$PWD"/java/bin/javac "$PWD"/apache-maven-*/bin/mvn /usr/local/bin
       # For the upgrade tests. They are saved at once, so that a failed test does not lose them.
       - if: env.RUNS_ALL == 'true'
         id: releases

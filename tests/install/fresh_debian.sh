@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # fresh_debian: tests the package from installation to purge on three fresh Debian 12 systems. Each
 # runs systemd in its own namespaces, and they share a private loopback network. Takes a few minutes
-# and is not part of ./test. Requires root, cgroup2, a Debian mirror, mmdebstrap and bubblewrap.
-# troupe-dev must be in the same directory as PACKAGE.deb, where cpack puts it.
+# and is not part of ./test. Requires root, cgroup2, a Debian mirror, mmdebstrap, bubblewrap and
+# micromamba. troupe-dev must be in the same directory as PACKAGE.deb, where cpack puts it.
 #
 #   tests/install/fresh_debian.sh PACKAGE.deb [ROOT.tar]     ROOT.tar is created if it is missing
 set -euo pipefail
@@ -32,7 +32,7 @@ finish() {
 }
 trap finish EXIT
 
-CLEAN=(env -i PATH=/usr/sbin:/usr/bin DEBIAN_FRONTEND=noninteractive container=bwrap)
+CLEAN=(env -i PATH=/usr/local/bin:/usr/sbin:/usr/bin DEBIAN_FRONTEND=noninteractive container=bwrap)
 # Kernel settings are read-only.
 WALLS=(--dev /dev --proc /proc --ro-bind /proc/sys /proc/sys --ro-bind /sys /sys --tmpfs /run
   --unshare-pid --unshare-ipc --unshare-uts --die-with-parent --chdir /)
@@ -203,14 +203,18 @@ build_example() {
   inside image sh -ec "cd /opt/examples/$1
     cmake -B build -G Ninja
     cmake --build build --target $1
-    g++ -std=c++20 main.cpp -o by_pkg_config \$(pkg-config --cflags --libs $2)
+    g++ -std=c++23 main.cpp -o by_pkg_config \$(pkg-config --cflags --libs $2)
     timeout 60 build/$1 ${*:3}
     timeout 60 ./by_pkg_config ${*:3}"
 }
 
 library() {
-  cp -r "$SOURCES/examples" "$WORK/image/opt"
-  inside image apt-get install -y --no-install-recommends /opt/dev.deb g++ cmake ninja-build
+  cp -r "$SOURCES"/{examples,scripts/install_tools.sh,scripts/packages-portable.txt} \
+    "$WORK/image/opt"
+  cp -r /usr/local/share/ca-certificates "$WORK/image/usr/local/share"
+  install "$(command -v micromamba)" "$WORK/image/usr/bin"
+  inside image /opt/install_tools.sh
+  inside image apt-get install -y --no-install-recommends /opt/dev.deb ninja-build
   build_example counter troupe 3
 }
 

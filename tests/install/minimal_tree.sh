@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # minimal_tree: runs a command in a clone of the last commit, in a new minimal Debian 13 tree, which
-# has no compiler. It finds missing packages, and code that fails with newer tools and libraries.
-# Requires root and debootstrap. The tree shares this machine's network, Debian mirror and CA
-# certificates. Only its compiler cache is kept, in build/KIND-tree.
+# has no compiler. It finds missing packages, and code that fails with newer libraries. Requires
+# root, debootstrap and micromamba. The tree shares this machine's network, Debian mirror, CA
+# certificates and micromamba. Only its compiler cache is kept, in build/KIND-tree.
 #
 #   tests/install/minimal_tree.sh KIND [COMMAND…]     default: ./run build && ./test
 #
-# With the KIND debian13, the command runs as root. With portable, it runs as a user without sudo,
-# who gets this machine's micromamba, and CAF's source from TROUPE_CAF_ARCHIVE or else from Debian.
+# With the KIND debian13, the command runs as root, after scripts/install_tools.sh. With portable,
+# it runs as a user without sudo, with CAF's source from TROUPE_CAF_ARCHIVE or else from Debian.
 set -euo pipefail
 SOURCES=$(realpath "$(dirname "${BASH_SOURCE[0]}")/../..")
 KIND=$1
@@ -27,15 +27,15 @@ cp /etc/resolv.conf /etc/hosts "$TREE/etc"
 cp -r /usr/local/share/ca-certificates "$TREE/usr/local/share"
 git clone --quiet --no-hardlinks "$SOURCES" "$TREE/troupe"
 mkdir -p "$CACHE" "$TREE/ccache" "$TREE/host"
+install "$(command -v micromamba)" "$TREE/usr/bin"
 
-ACCOUNT=root ARCHIVE=
+ACCOUNT=root ARCHIVE='' SET_UP=scripts/install_tools.sh
 if [ "$KIND" = portable ]; then
-  ACCOUNT=builder
+  ACCOUNT=builder SET_UP=true
   echo "$ACCOUNT:x:1000:1000::/home/$ACCOUNT:/bin/bash" >>"$TREE/etc/passwd"
   echo "$ACCOUNT:x:1000:" >>"$TREE/etc/group"
   mkdir "$TREE/home/$ACCOUNT"
   chown -R 1000:1000 "$TREE/home/$ACCOUNT" "$TREE/troupe" "$CACHE"
-  install "$(command -v micromamba)" "$TREE/usr/bin"
   ARCHIVE=/opt/caf.tar.gz
   if [ -n "${TROUPE_CAF_ARCHIVE:-}" ]; then
     install -m 644 "$TROUPE_CAF_ARCHIVE" "$TREE$ARCHIVE"
@@ -68,4 +68,5 @@ enter() {
 export -f enter
 export TREE CACHE ACCOUNT ARCHIVE
 # shellcheck disable=SC2016  # for the inner shell
-unshare --mount bash -ec 'enter "$0"' "${*:-./run build && ./test}" 2>&1 | sed -u 's/^/  /'
+unshare --mount bash -ec 'enter "$0"' "$SET_UP || exit; ${*:-./run build && ./test}" 2>&1 |
+  sed -u 's/^/  /'
