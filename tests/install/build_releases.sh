@@ -11,10 +11,11 @@ cd "$TROUPE_ROOT"
 . scripts/packages.sh
 WORK=$(mktemp -d "${TMPDIR:-/tmp}/troupe-releases.XXXXXX")
 trap 'rm -rf "$WORK"' EXIT
+# Releases up to 0.6.0 are C++20, and their ./run installs Debian's compiler and CMake for that.
+RELEASE_PATH=/usr/bin:$PATH
 
 # pack_sdks SOURCES OUTPUT
 pack_sdks() {
-  install_packages_for npm packages-npm.txt
   python3 -m venv "$WORK/venv"
   "$WORK/venv/bin/pip" wheel --quiet --no-deps --wheel-dir "$2" "$1/sdk/python"
   (
@@ -26,7 +27,7 @@ pack_sdks() {
 
 # pack_tenants SOURCES OUTPUT: a server with a kind, on the release's libraries.
 pack_tenants() {
-  local prefix=$1/prefix flags
+  local prefix=$1/prefix flags PATH=$RELEASE_PATH
   cmake --install "$1/build/release" --prefix "$prefix"
   flags=$(PKG_CONFIG_PATH=$(dirname "$(find "$prefix" -name troupe.pc)") \
     pkg-config --cflags --libs troupe-server-core)
@@ -40,7 +41,7 @@ build_release() {
   local sources=$WORK/$1 output=$WORK/packed
   mkdir "$sources" "$output"
   git archive "$1" | tar -x -C "$sources"
-  "$sources/run" build
+  PATH=$RELEASE_PATH "$sources/run" build
   # A minimal Debian has no xz for tar.
   env -C "$sources/build/release/apps" python3 -m tarfile -c "$output/programs.tar.xz" \
     trouped troupectl
@@ -52,6 +53,7 @@ build_release() {
 
 mapfile -t commits < <(grep -oE '^\w+' tests/install/released/commits.txt)
 [ $# -eq 1 ] || commits=("${@:2}")
+require_tools python3 node
 mkdir -p "$FOLDER"
 for commit in "${commits[@]}"; do
   [ ! -d "$FOLDER/$commit" ] || continue

@@ -41,8 +41,18 @@ build_with_pkg_config() {
   local pc
   pc=$(find "$PREFIX" -name troupe.pc -printf '%h')
   # shellcheck disable=SC2046
-  g++ -std=c++20 -O1 "$WORK/counter/main.cpp" -o "$WORK/counter_pc" \
+  g++ -std=c++23 -O1 "$WORK/counter/main.cpp" -o "$WORK/counter_pc" \
     $(PKG_CONFIG_PATH=$pc pkg-config --cflags --libs troupe-replication)
+}
+
+# The manual of 0.6.0 gives a command with -std=c++20, so the public headers must stay valid C++20.
+build_as_cpp20() {
+  local pc
+  pc=$(find "$PREFIX" -name troupe.pc -printf '%h')
+  (cd "$PREFIX/include" && printf '#include <%s>\n' troupe/*.hpp) >"$WORK/headers.cpp"
+  # shellcheck disable=SC2046
+  g++ -std=c++20 "$WORK/headers.cpp" "$WORK/counter/main.cpp" -o "$WORK/counter_cpp20" \
+    $(PKG_CONFIG_PATH=$pc pkg-config --cflags --libs troupe) && timeout 60 "$WORK/counter_cpp20"
 }
 
 # link_server_with_pkg_config PACKAGE SOURCE
@@ -50,7 +60,7 @@ link_server_with_pkg_config() {
   local pc
   pc=$(find "$PREFIX" -name troupe.pc -printf '%h')
   # shellcheck disable=SC2046
-  g++ -std=c++20 "$2" -o "$WORK/server_pc" \
+  g++ -std=c++23 "$2" -o "$WORK/server_pc" \
     $(PKG_CONFIG_PATH=$pc pkg-config --cflags --libs "$1") && "$WORK/server_pc" --version
 }
 
@@ -60,7 +70,7 @@ link_server_with_cmake() {
     printf '%s\n' '#include <troupe/server.hpp>' \
       'int main(int argc, char** argv) { return troupe::server().run(argc, argv); }' \
       >"$WORK/server/main.cpp" &&
-    printf '%s\n' 'cmake_minimum_required(VERSION 3.25)' 'project(server LANGUAGES CXX)' \
+    printf '%s\n' 'cmake_minimum_required(VERSION 4.4)' 'project(server LANGUAGES CXX)' \
       'find_package(troupe 0.1 REQUIRED COMPONENTS server)' \
       'add_executable(server main.cpp)' \
       'target_link_libraries(server PRIVATE troupe::server)' >"$WORK/server/CMakeLists.txt" &&
@@ -73,7 +83,7 @@ compile() {
   local pc
   pc=$(find "$PREFIX" -name troupe.pc -printf '%h')
   # shellcheck disable=SC2046
-  g++ -std=c++20 "$@" $(PKG_CONFIG_PATH=$pc pkg-config --cflags troupe)
+  g++ -std=c++23 "$@" $(PKG_CONFIG_PATH=$pc pkg-config --cflags troupe)
 }
 
 # The whole example is in the library, even its main().
@@ -125,7 +135,7 @@ own_headers_win() {
   mkdir "$WORK/own" && echo 'struct own {};' >"$WORK/own/client.hpp"
   printf '#include "client.hpp"\nown found;\n' >"$WORK/own.cpp"
   # shellcheck disable=SC2046
-  g++ -std=c++20 -fsyntax-only "$WORK/own.cpp" $(PKG_CONFIG_PATH=$pc pkg-config --cflags troupe) \
+  g++ -std=c++23 -fsyntax-only "$WORK/own.cpp" $(PKG_CONFIG_PATH=$pc pkg-config --cflags troupe) \
     -I"$WORK/own"
 }
 
@@ -195,6 +205,7 @@ for example in $EXAMPLES; do
 done
 check "build a server with find_package" link_server_with_cmake
 check "build counter with pkg-config" build_with_pkg_config
+check "the public headers and counter also build as C++20" build_as_cpp20
 check "build a server with pkg-config" \
   link_server_with_pkg_config troupe-server "$WORK/server/main.cpp"
 check "build a server without Nacos with pkg-config" \

@@ -1,7 +1,7 @@
 # A project that embeds Troupe, from a directory (-DTROUPE_SOURCE=PATH) or a git repository
 # (-DTROUPE_GIT=file://PATH -DTROUPE_COMMIT=main). install_test.sh builds only `paths`; the
 # programs need a full Troupe build.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(embedding LANGUAGES CXX)
 # Lets `paths` compile without building Troupe's libraries first.
 set(CMAKE_OPTIMIZE_DEPENDENCIES ON)

@@ -1,5 +1,5 @@
 # A project that has only processors, and fetches Troupe from -DTROUPE_SOURCE=PATH.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(only_processors LANGUAGES CXX)
 include(FetchContent)
 FetchContent_Declare(troupe SOURCE_DIR ${TROUPE_SOURCE})
