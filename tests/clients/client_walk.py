@@ -14,7 +14,7 @@ from walk import BACK_S, START_S, Walk, instance, ports, same, step, within
 
 # Some clients hide the details of the server's error.
 REJECTIONS = ("403", "authorization failed", "user not found", "access token failed",
-              "Request nacos server failed")
+              "Request nacos server failed", "read config from both server and cache fail")
 
 
 class Connection:
@@ -343,7 +343,7 @@ class ClientWalk(Walk):
         try:
             self.one.call("agents")
         except AssertionError as rejection:
-            assert "501" in str(rejection), rejection
+            assert "302" in str(rejection), rejection  # no handler for the request type
         else:
             raise AssertionError("the call was not rejected")
         same(self.one.call("status"), "UP")

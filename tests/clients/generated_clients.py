@@ -59,7 +59,7 @@ def compile_typescript(modules, folder, code):
         "--default-non-nullable=false")
     (folder / "driver.mts").write_text(code, encoding="utf-8")
     run(folder, modules / ".bin" / "tsc", "--strict", "--skipLibCheck", "--module", "nodenext",
-        "--target", "es2022", "driver.mts")
+        "--target", "esnext", "driver.mts")
     return ["node", "driver.mjs"]
 
 
@@ -96,7 +96,7 @@ def build_java(jars, folder, _calls):
         "--library", "native", "-p", "useJakartaEe=true,containerDefaultToNull=true",
         "--global-property", "apis,models,supportingFiles,apiDocs=false,modelDocs=false")
     run(folder, "javac", *(f"-J{flag}" for flag in installed.BRIEF), "-nowarn", "-parameters",
-        "-encoding", "UTF-8", "-d", "classes", "-cp", libraries, SOURCE / "java" / "Driver.java",
+        "--release", "25", "-d", "classes", "-cp", libraries, SOURCE / "java" / "Driver.java",
         *(folder / "src" / "main").rglob("*.java"))
     return [*installed.JAVA, "-cp", f"classes:{libraries}", "Driver"]
 

@@ -19,7 +19,7 @@ WHERE = BUILD / "clients"
 MAVEN = WHERE / "maven"
 TIMEOUT_S = 900
 # The drivers are compiled against the newest.
-JAVA_NEWEST = "3.1.1"
+JAVA_NEWEST = "3.3.1"
 # Replaces DNS, which does not resolve this host's name to loopback.
 HOSTS = WHERE / "hosts"
 # Clients keep caches there, which must not reach the next run.
@@ -32,6 +32,7 @@ JAVA = ["java", *BRIEF, "-Xmx1g", f"-Duser.home={HOME}", f"-Djava.io.tmpdir={HOM
         f"-Djdk.net.hosts.file={HOSTS}"]
 GO_PLACES = {"GOMODCACHE": str(WHERE / "go" / "modules"), "CGO_ENABLED": "0", "GOGC": "400",
              "GOFLAGS": "-modcacherw -buildvcs=false -ldflags=-w"}
+TOOLS = {"go": "Go 1.27", "javac": "Java 25", "mvn": "Maven 3.10", "npm": "Node.js 26"}
 _maven = threading.Lock()  # Maven does not share its repository with another run.
 _folders = {}  # A lock for each folder, because clients that share one install at the same time.
 
@@ -40,15 +41,22 @@ class Unavailable(Exception):
     """The registry that has the client does not answer, or a tool is missing."""
 
 
+def require(tool):
+    if not shutil.which(tool):
+        raise Unavailable(f"{tool} is not in PATH; install {TOOLS[tool]}")
+
+
 def run(command, **settings):
+    if command[0] in TOOLS:
+        require(command[0])
     try:
         subprocess.run([str(part) for part in command], check=True, timeout=TIMEOUT_S,
                        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, **settings)
     except subprocess.CalledProcessError as failure:
         lines = [line for line in failure.stdout.splitlines() if line.strip()]
         # Maven ends with advice that is always the same.
-        lines = [line for line in lines if "ERROR" in line][:1] or lines
-        raise Unavailable(f"{command[0]}: {lines[-1] if lines else failure.returncode}") from None
+        reason = " ".join([line for line in lines if "ERROR" in line][:3] or lines[-1:])
+        raise Unavailable(f"{command[0]}: {reason or failure.returncode}") from None
     except (OSError, subprocess.TimeoutExpired) as failure:
         raise Unavailable(str(failure)) from None
 
@@ -69,10 +77,11 @@ def jars(project, name, *settings):
     """The directory with what the pom.xml of `project` asks for."""
     pom = SOURCE / project / "pom.xml"
     where = WHERE / name
+    text = "".join(each.read_text(encoding="utf-8") for each in (SOURCE / "pom.xml", pom))
     with _maven:
-        once(where, pom.read_text(encoding="utf-8"), lambda: run(
+        once(where, text, lambda: run(
             ["mvn", "-B", "-q", "-f", pom, f"-Dmaven.repo.local={MAVEN}", *settings,
-             "dependency:copy-dependencies", "-DincludeScope=runtime",
+             "enforcer:enforce", "dependency:copy-dependencies", "-DincludeScope=runtime",
              f"-DoutputDirectory={where}"],
             env={**os.environ, "MAVEN_OPTS": " ".join([*BRIEF, os.environ.get("MAVEN_OPTS", "")])}))
     return where
@@ -84,7 +93,7 @@ def classes(project, libraries):
     sources = sorted((SOURCE / project).glob("*.java"))
     text = "".join(each.read_text(encoding="utf-8") for each in (*sources, libraries / "installed"))
     once(where, text, lambda: run(
-        ["javac", *(f"-J{flag}" for flag in BRIEF), "-nowarn", "-parameters", "-encoding", "UTF-8",
+        ["javac", *(f"-J{flag}" for flag in BRIEF), "-nowarn", "-parameters", "--release", "25",
          "-d", where, "-cp", f"{libraries}/*", *sources]))
     return where
 
@@ -131,6 +140,7 @@ def go():
 
 
 def npm():
+    require("npm")
     try:
         return ["node", npm_client.installed() / "driver.js"]
     except (OSError, subprocess.SubprocessError) as failure:
@@ -159,7 +169,7 @@ def interpreter(version):
 
     def install():
         run([sys.executable, "-m", "venv", shared])
-        run([*pip, "setuptools==75.8.0", "wheel==0.45.1"])  # for source distributions
+        run([*pip, "setuptools==84.2.1"])  # for source distributions
         run([*pip, "-r", needed])
 
     once(shared, needed.read_text(encoding="utf-8"), install)

@@ -1,4 +1,4 @@
-"""Runs the maintainer client of Nacos 3.1 against a node of its own."""
+"""Runs the maintainer client of Nacos 3 against a node of its own."""
 
 import subprocess
 

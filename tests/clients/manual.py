@@ -51,7 +51,7 @@ def output(name, cluster, *command, files=(), **settings):
 
 
 def java(cluster):
-    libraries = installed.WHERE / "java-2.5.1"
+    libraries = installed.WHERE / "java-2.5.2"
     told = output("Carts.java", cluster, *installed.JAVA, "-cp", f"{libraries}/*", "Carts.java")
     assert "8080" in told and "greeting: hello" in told, told
 
@@ -68,4 +68,4 @@ def python(cluster):
     assert "8080" in told, told
 
 
-PROGRAMS = {"java 2.5.1": java, "go 2.3.5": go, "python 3.2.0": python}
+PROGRAMS = {"java 2.5.2": java, "go 2.3.6": go, "python 3.2.0": python}

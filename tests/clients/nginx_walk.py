@@ -30,7 +30,7 @@ OWN_FILES = "access_log off; " + " ".join(
 def install_with_nginx():
     if not NGINX.exists():
         raise installed.Unavailable(f"{NGINX} is missing; ./test clients unpacks it")
-    java, *rest = installed.java("2.5.1")
+    java, *rest = installed.java("2.5.2")
     return [java, f"-Dcom.alibaba.nacos.client.local.ip={DECLARED}", *rest]
 
 

@@ -3,7 +3,7 @@
 
 run_clients.py [--counts FILE] [--except] [NAME…]
 
-NAME is a prefix of a client's name: java, or "java 2.5.1".
+NAME is a prefix of a client's name: java, or "java 2.5.2".
 
 Each client takes the steps that its users take; then every node is killed and restarted, then each
 is shut down gracefully and restarted. Prints one line per check; writes "passed failed" to FILE. A
@@ -66,10 +66,10 @@ PYTHON_LACKS = ("one", "search", "9 MB", "soon", "moves at once", *NOT_JAVA)
 CLIENTS = (
     Client("java 2.0.4", lambda: installed.java("2.0.4"), ClientWalk,
            ("batch", "tag", "persistent by gRPC", *OLD_JAVA_LACKS)),
-    Client("java 2.5.1", lambda: installed.java("2.5.1"), ClientWalk,
+    Client("java 2.5.2", lambda: installed.java("2.5.2"), ClientWalk,
            ("other troubles", *OLD_JAVA_LACKS), True),
-    Client("java 3.1.1", lambda: installed.java("3.1.1"), ClientWalk, ("crowd", *JAVA_LACKS), True),
-    Client("go 2.3.5", installed.go, ClientWalk,
+    Client("java 3.3.1", lambda: installed.java("3.3.1"), ClientWalk, ("crowd", *JAVA_LACKS), True),
+    Client("go 2.3.6", installed.go, ClientWalk,
            ("deregister_some", "hears_removal", "persistent by gRPC", "python", *NOT_JAVA), True),
     Client("python 2.0.11", lambda: installed.python("2.0.11"), ClientWalk, PYTHON_LACKS),
     Client("python 3.2.0", lambda: installed.python("3.2.0"), ClientWalk, PYTHON_LACKS, True),

@@ -21,8 +21,10 @@ class Application:
 
     def __init__(self, command):
         self.port = free_port()
+        # Without the last setting, a refresh resets the port that the application registers to -1.
         self.command = [*map(str, command), "--server.address=127.0.0.1",
-                        f"--server.port={self.port}"]
+                        f"--server.port={self.port}",
+                        f"--spring.cloud.nacos.discovery.port={self.port}"]
 
     def __enter__(self):
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="troupe-client-"))
@@ -69,6 +71,8 @@ class SpringWalk(Walk):
             f"--spring.cloud.nacos.server-addr={self.cluster.endpoints()}",
             "--spring.cloud.nacos.discovery.ip=127.0.0.1",
             f"--spring.config.import=nacos:{config},optional:nacos:{self.named('missing.yaml')}",
+            "--spring.cloud.nacos.discovery.health-indicator.enabled=true",
+            "--spring.nacos.config.health-indicator.enabled=true",
             "--management.endpoints.web.exposure.include=health,serviceregistry",
             "--management.endpoint.health.show-details=always"]))
         self.kept = (self.named("shop"), [self.application.port])

@@ -81,6 +81,11 @@ public class Maintainer {
     rejected("no other node", () -> c.reloadConnectionCount(0, ""));
     rejected("no other node", () -> c.reloadSingleClient("none", ""));
     rejected("no list to look up", () -> c.updateLookupMode("file"));
+    rejected("not found", () -> c.listPlugins("auth"));
+    rejected("not found", () -> c.getPluginDetail("auth", "nacos"));
+    rejected("not found", () -> c.getPluginAvailability("auth", "nacos"));
+    rejected("not found", () -> { c.updatePluginStatus("auth", "nacos", true); return null; });
+    rejected("not found", () -> { c.updatePluginConfig("auth", "nacos", Map.of()); return null; });
     same("true true true", c.createNamespace("dev", "Dev", "d"), c.checkNamespaceIdExist("dev"),
         c.updateNamespace("dev", "Development", "e"));
     same("Development", c.getNamespace("dev").getNamespaceShowName());
