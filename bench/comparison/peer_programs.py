@@ -16,15 +16,14 @@ ETCD = "v3.7.5"
 DRAGONBOAT = "v4.0.0-20250723143628-076c7f6497dc"
 DRAGONBOAT_MODULE = "github.com/lni/dragonboat/v4"
 ETCD_SERVER = "go.etcd.io/etcd/server/v3"
-TOOLS = {"go": "Go 1.21 or later", "cargo": "a current Rust toolchain"}
+TOOLS = {"go": "Go 1.27", "cargo": "Rust 1.100"}
 
 
 def run(folder: pathlib.Path, tool: str, *arguments: str) -> None:
     if not shutil.which(tool):
         raise SystemExit(f"{tool} is not in PATH; building {folder.name} needs {TOOLS[tool]}")
     folder.mkdir(parents=True, exist_ok=True)
-    # Go then fetches the newer toolchain that a module may ask for.
-    environment = {"GOTOOLCHAIN": "auto", **os.environ, "GOWORK": "off"}
+    environment = {**os.environ, "GOWORK": "off"}
     if subprocess.run([tool, *arguments], cwd=folder, env=environment, stdout=sys.stderr,
                       stdin=subprocess.DEVNULL, check=False).returncode != 0:
         raise SystemExit(f"{tool} {arguments[0]} failed; building {folder.name} needs "
@@ -39,7 +38,7 @@ def build_go_load(folder: pathlib.Path, source: str, *modules: str, path: str = 
     """Builds bench/SOURCE as FOLDER/load, in a module named `path` that requires `modules`."""
     if not (folder / "go.mod").exists():
         run(folder, "go", "mod", "init", path)
-    run(folder, "go", "mod", "edit", "-module", path)
+    run(folder, "go", "mod", "edit", "-module", path, "-go", "1.27")
     run(folder, "go", "get", *modules)
     for file in (BENCH / source).glob("*.go"):
         shutil.copy(file, folder)

@@ -137,11 +137,7 @@ func startGroups(root string) []target {
 	hosts := make([]*dragonboat.NodeHost, replicas)
 	var starting sync.WaitGroup
 	for i := range hosts {
-		starting.Add(1)
-		go func() {
-			defer starting.Done()
-			hosts[i] = startHost(root, uint64(i+1), members)
-		}()
+		starting.Go(func() { hosts[i] = startHost(root, uint64(i+1), members) })
 	}
 	starting.Wait()
 	for end := time.Now().Add(startTimeout); time.Now().Before(end); time.Sleep(pause) {
@@ -240,11 +236,7 @@ func main() {
 	each := make([]measured, *clients)
 	var running sync.WaitGroup
 	for i := range each {
-		running.Add(1)
-		go func() {
-			defer running.Done()
-			each[i] = write(targets, i, from, until)
-		}()
+		running.Go(func() { each[i] = write(targets, i, from, until) })
 	}
 	cpuBefore := cpuMicrosecondsAt(from)
 	cpu := cpuMicrosecondsAt(until) - cpuBefore

@@ -10,7 +10,7 @@ import (
 	"math"
 	"math/rand"
 	"os"
-	"sort"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -146,7 +146,7 @@ func run(o options) (measured, window) {
 		endpoints = leaders(endpoints)
 	}
 	var clients []*clientv3.Client
-	for i := 0; i < o.connections; i++ {
+	for range o.connections {
 		clients = append(clients, connect(endpoints))
 	}
 	value := sampleValue(o.valueBytes)
@@ -155,11 +155,7 @@ func run(o options) (measured, window) {
 	each := make([]measured, o.clients)
 	var running sync.WaitGroup
 	for i := range each {
-		running.Add(1)
-		go func(i int) {
-			defer running.Done()
-			each[i] = loop(clients[i%len(clients)], o, w, int64(i)+1, value)
-		}(i)
+		running.Go(func() { each[i] = loop(clients[i%len(clients)], o, w, int64(i)+1, value) })
 	}
 	running.Wait()
 	return merge(each), w
@@ -174,8 +170,8 @@ func merge(each []measured) measured {
 			all.errors[code] += count
 		}
 	}
-	sort.Slice(all.latencies, func(i, j int) bool { return all.latencies[i] < all.latencies[j] })
-	sort.Slice(all.writes, func(i, j int) bool { return all.writes[i].Before(all.writes[j]) })
+	slices.Sort(all.latencies)
+	slices.SortFunc(all.writes, time.Time.Compare)
 	return all
 }
 
@@ -218,7 +214,7 @@ func milliseconds(d time.Duration) float64 { return float64(d) / float64(time.Mi
 func main() {
 	o := parse()
 	m, w := run(o)
-	shown := map[string]interface{}{
+	shown := map[string]any{
 		"target": "etcd", "clients": o.clients, "connections": o.connections, "seconds": o.seconds,
 		"value_bytes": o.valueBytes, "keys": o.keys, "reads": o.reads,
 		"operations": len(m.latencies), "per_second": float64(len(m.latencies)) / o.seconds,
