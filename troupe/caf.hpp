@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "actors/apply_command.hpp"
+#include "actors/plain_spawn.hpp"
 #include "groups/messages.hpp"
 #include "groups/processing/actor_replica.hpp"
 #include "node/call_queue.hpp"

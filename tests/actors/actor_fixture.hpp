@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "actors/messages.hpp"
+#include "actors/plain_spawn.hpp"
 #include "actors/ticker.hpp"
 #include "tests/actors/direct_turns.hpp"
 #include "tests/actors/result_text.hpp"

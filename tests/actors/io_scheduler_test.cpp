@@ -20,6 +20,7 @@
 #include "actors/aside.hpp"
 #include "actors/caf.hpp"
 #include "actors/doorbell.hpp"
+#include "actors/plain_spawn.hpp"
 
 // Null unless the leak sanitizer is linked.
 // NOLINTBEGIN(bugprone-reserved-identifier,readability-identifier-naming)
