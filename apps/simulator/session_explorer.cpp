@@ -11,7 +11,7 @@ using durable::explorer::trial_result;
 session::json session::explore(const json& command) {
   json outcome{{"passed", true}};
   try {
-    auto& options = exploring_.emplace().options;
+    auto& options = exploring_.emplace(exploration{}).options;
     const auto read = [&](const char* name, auto& into) { into = command.value(name, into); };
     read("seeds", options.seeds);
     read("first_seed", options.first_seed.value);

@@ -59,7 +59,7 @@ class planner {
     if (const auto term = node_.cluster->leading_term();
         term != (lead_ ? std::optional{lead_->term} : std::nullopt)) {
       if (term) {
-        lead_.emplace().term = *term;
+        lead_.emplace(leadership{}).term = *term;
       } else {
         lead_.reset();
       }

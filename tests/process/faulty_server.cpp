@@ -20,6 +20,7 @@
 #include <utility>
 
 #include "actors/apply_command.hpp"
+#include "actors/plain_spawn.hpp"
 #include "node/actor_processor.hpp"
 #include "troupe/server.hpp"
 

@@ -34,8 +34,9 @@ void model_run::begin(const json& start) {
   time_ms_ = start.at("time_ms");
   if (!plan_.starts_with('@')) return;
   has_ended_ = time_ms_ < std::stoll(plan_.substr(1));
-  if (has_ended_)
+  if (has_ended_) {
     unsent_.push_back({{"kind", "end"}, {"phase", "stuck"}, {"error", "time went back"}});
+  }
   plan_.erase(0, plan_.find('|') + 1);
 }
 

@@ -138,7 +138,7 @@ TEST_CASE("a shield that waits for a step that the cancellation has stopped is n
     if (slow == "note") w.shielded([&] { return wait_for_note(w); });
     const auto mail = w.effect(echo{"mail"});
     return w.shielded([&] {
-      const auto tracking = act(w, "ship");
+      auto tracking = act(w, "ship");
       try {
         if (awaits_mail) mail.get();
       } catch (const std::exception&) {
