@@ -1,4 +1,5 @@
-// The parts of a replay that stop a cancelled function or step, and run undo and cleanup steps.
+// The parts of a replay that stop a cancelled function or step, and that run the undo and cleanup
+// steps of a journal from before rules 8.
 #include <algorithm>
 #include <array>
 #include <ranges>
@@ -16,6 +17,21 @@ namespace {
 /// A function that catches this many does not mean to stop.
 constexpr std::size_t cancellation_errors_max = 100;
 
+constexpr std::string_view stopped_outside_shield =
+    "a shield waits for a step that began outside it, and the cancellation has stopped that step; "
+    "start it inside the shield";
+
+bool is_deadline(const step_request& request) {
+  return request.kind == step_kind::sleep && request.name == deadline_name;
+}
+
+/// Under the rule `interrupt`, code may catch a cancellation as either.
+struct interruption : step_failed, run_cancelled {
+  interruption() : step_failed(std::string(cancelled_error)) {}
+};
+
+}  // namespace
+
 bool does_work(const step_request& request) {
   if (awaits_other_run(request)) return false;
   const auto kind = request.kind;
@@ -27,8 +43,6 @@ bool needs_undoing(const journal_step& step) {
   return !step.has_never_run();
 }
 
-}  // namespace
-
 pass_result replay::cancelled_pass() {
   return {.how = pass_result::end::failed, .text = run_cancelled().what()};
 }
@@ -37,7 +51,10 @@ pass_result replay::cancelled_pass() {
 
 /// The steps that were recorded before the cancellation are the same in each pass.
 bool replay::refuses_steps() const {
-  return store_.is_stopping() && shields_ == 0 &&
+  // A refused send dooms the run but cannot throw, so the function must not go on to a shield.
+  const bool owes_exception =
+      store_.has_rules_8() && has_refused_send_ && !has_thrown_cancelled_ && !has_function_ended_;
+  return store_.is_stopping() && (shields_ == 0 || owes_exception) &&
          uses_.size() >= journal_.totals().steps_before_cancellation;
 }
 
@@ -56,9 +73,17 @@ bool replay::is_interruptible(std::span<const step_number> steps) const {
 
 bool replay::is_ended_by_cancellation(step_number number) const {
   const auto& recorded = journal_.step(number);
-  return store_.is_stopping() && !uses_[number - 1].is_shielded &&
-         recorded.state == step_state::uncertain &&
-         recorded.ended.number > journal_.cancellation().number;
+  if (!store_.is_stopping() || uses_[number - 1].is_shielded) return false;
+  const auto cancelled_at = journal_.cancellation().number;
+  const bool is_uncertain = recorded.state == step_state::uncertain;
+  if (store_.has_rules_8()) {
+    // A pass before the cancellation may have thrown this step's step_uncertain.
+    if (is_uncertain && uses_[number - 1].is_cancelled) {
+      return std::max(recorded.ended.number, last_consumed_) >= cancelled_at;
+    }
+    if (recorded.state == step_state::abandoned || is_trouble(recorded)) return true;
+  }
+  return is_uncertain && recorded.ended.number > cancelled_at;
 }
 
 void replay::see_cancellation() {
@@ -70,6 +95,14 @@ void replay::see_cancellation() {
     }
     if (!in_flight.empty()) end_pass({.awaited = std::move(in_flight)});
   }
+  // Undoing would refund what the shield has shipped.
+  if (store_.has_rules_8() && shields_ != 0 && !has_thrown_cancelled_ && !has_refused_send_) {
+    auto last = static_cast<step_number>(uses_.size());
+    while (last != 0 && is_deadline(journal_.step(last).request)) --last;
+    if (last != 0 && uses_[last - 1].is_shielded) {
+      end_pass({.how = pass_result::end::stuck, .text = std::string(stopped_outside_shield)});
+    }
+  }
   has_thrown_cancelled_ = true;
   has_unseen_refusal_ = false;
   consume(journal_.cancellation());
@@ -78,7 +111,7 @@ void replay::see_cancellation() {
 void replay::throw_cancellation() {
   is_throwing_ = true;
   if (logs_cancellations) log(cancellation_line);
-  if (!store_.is_stopping()) throw cancelled();
+  if (!store_.is_stopping()) throw interruption();
   if (++cancellation_errors_ > cancellation_errors_max) end_pass(cancelled_pass());
   throw run_cancelled();
 }
@@ -125,6 +158,7 @@ pass_result replay::run_final_steps(pass_result ended) {
     return undo.undone > uses_.size() ||
            (!does_work(journal_.step(undo.undone).request) && !uses_[undo.undone - 1].is_returned);
   });
+  if (store_.has_rules_8()) return end_by_rules_8(std::move(ended));
   const bool has_returned = ended.how == end::completed;
   if (ended.how == end::failed || (has_returned && has_thrown_cancelled_)) {
     return undo_steps(std::move(ended));
@@ -149,9 +183,7 @@ bool replay::is_exposed() const {
         step.ended.number > journal_.cancellation().number) {
       return true;
     }
-    const bool is_deadline =
-        step.request.kind == step_kind::sleep && step.request.name == deadline_name;
-    if (!is_deadline) is_in_shield = use.is_shielded;
+    if (!is_deadline(step.request)) is_in_shield = use.is_shielded;
   }
   // Only a child's end before the cancellation counts, so that each pass decides alike.
   const auto changes_nothing = [&](const undo_step& undo) {
@@ -172,6 +204,7 @@ bool replay::has_undo_steps() const {
 }
 
 bool replay::has_left_work() const {
+  if (store_.has_rules_8()) return false;  // such a run is stuck instead
   for (step_number number = 1; number <= journal_.totals().steps; ++number) {
     if (journal_.step(number).has(record_flag::left_work)) return true;
   }
@@ -180,7 +213,8 @@ bool replay::has_left_work() const {
 
 bool replay::runs_after_success(const undo_step& undo) const {
   const auto& use = uses_[undo.undone - 1];
-  return undo.is_cleanup || (use.is_cancelled && !use.is_read);
+  return undo.is_cleanup ||
+         (store_.has_rules_8() ? use.is_given_up : use.is_cancelled && !use.is_read);
 }
 
 /// Recorded cleanup steps must repeat, so the journal says after which of them undoing began. That

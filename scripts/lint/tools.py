@@ -12,7 +12,7 @@ import compile_flags
 import units
 
 NPM = pathlib.Path(__file__).resolve().parent / "npm"
-SUPPRESSED_WARNINGS = NPM.parent / "suppressed_warnings.txt"
+PYTHON_TOOLS = NPM.parents[2] / "build/lint/venv/bin"  # lint.sh installs them
 LINE_CHARACTERS_MAX = 100
 # clang-tidy over CAF or Beast takes a processor and up to 2 GiB.
 CLANG_TIDY_AT_A_TIME = 2
@@ -20,9 +20,7 @@ COMPILE_ERROR = re.compile(r"^(\S+?):\d+:\d+: error: .*\[clang-diagnostic-error"
 
 
 def run(root: pathlib.Path, command: list[str]) -> tuple[int, str]:
-    """Prefers Debian's tools, whichever Python comes first on the PATH."""
-    environment = {**os.environ, "PATH": f"/usr/bin:{os.environ.get('PATH', '')}"}
-    done = subprocess.run(command, cwd=root, env=environment, text=True, check=False,
+    done = subprocess.run(command, cwd=root, text=True, check=False,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     return done.returncode, done.stdout
 
@@ -34,8 +32,8 @@ def findings(root: pathlib.Path, command: list[str]) -> str:
 
 
 def flake8(root: pathlib.Path, files: list[str]) -> str:
-    return findings(root, ["flake8", "--isolated", f"--max-line-length={LINE_CHARACTERS_MAX}",
-                           *files])
+    return findings(root, [f"{PYTHON_TOOLS}/flake8", "--isolated",
+                           f"--max-line-length={LINE_CHARACTERS_MAX}", *files])
 
 
 def mypy(root: pathlib.Path, files: list[str]) -> str:
@@ -44,7 +42,8 @@ def mypy(root: pathlib.Path, files: list[str]) -> str:
     folders: dict[str, list[str]] = {}
     for path in files:
         folders.setdefault(os.path.dirname(path), []).append(path)
-    return "".join(findings(root, ["mypy", "--config-file=", "--cache-dir=build/lint/mypy",
+    return "".join(findings(root, [f"{PYTHON_TOOLS}/mypy", "--config-file=",
+                                   "--cache-dir=build/lint/mypy",
                                    "--disallow-untyped-defs", "--follow-imports=silent",
                                    "--ignore-missing-imports", "--scripts-are-modules",
                                    "--no-namespace-packages",  # cluster/ would hide cluster.py
@@ -90,8 +89,7 @@ def clang_tidy_unit(root: pathlib.Path, unit: units.Unit,
                               f"--checks={checks}",
                               f"--header-filter=^{re.escape(str(root))}/({judged})$", str(source),
                               "--", *flags, "-Wall", "-Wextra", f"-I{root}", f"-I{include}",
-                              "-ferror-limit=0",
-                              f"--warning-suppression-mappings={SUPPRESSED_WARNINGS}"])
+                              "-ferror-limit=0", compile_flags.standard_library()])
     if "[clang-diagnostic-error" in output and len(paths) > 1:
         with_errors = {os.path.relpath(root / file, root) for file in COMPILE_ERROR.findall(output)}
         return "".join(clang_tidy_unit(root, part, known, include)
@@ -126,8 +124,8 @@ def typescript(root: pathlib.Path, files: list[str]) -> str:
     """Imported exempt modules are read but not checked."""
     where = npm_packages(root)
     _, output = run(root, [f"{where}/node_modules/.bin/tsc", "--noEmit", "--allowJs", "--checkJs",
-                           "--strict", "--target", "es2022", "--module", "es2022",
-                           "--lib", "es2022,dom,dom.iterable", *files])
+                           "--strict", "--target", "es2025", "--module", "es2022",
+                           "--lib", "es2025,dom", *files])
     # A finding starts with its location; indented lines continue it.
     found = re.findall(r"^\S.*\n(?:[ \t]+.*\n)*", output, re.M)
     return "".join(one for one in found

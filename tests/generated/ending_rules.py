@@ -9,32 +9,12 @@ from violations import LATENCY_MS, Violation, Violations
 
 
 def _cancellations(h: History) -> list[Command]:
-    """The accepted ones under the rule "stop", for runs that no operator has ended or retried."""
+    """The accepted ones, for runs that no operator has ended or retried."""
     return [each for each in h.sent("cancel") if not each.error and each.key in h.live_runs()
-            and h.program["cancellation"] == "stop" and not h.sent("retry", run=each.key)]
-
-
-def cancelled_runs_are_undone(h: History) -> Violations:
-    """Unless they have done all their work, and have no undo step or end in a shield."""
-    for run in sorted({each.key for each in _cancellations(h) if h.phase(each.key) == "completed"}):
-        trace = [line.split() for line in h.result(run)]
-        started = [step for step, what in trace if what == "started"]
-        has_lost_work = any(
-            what == "failed" and h.statuses.get(f"{run}.{step}", [{}])[-1].get("cancel_requested")
-            for step, what in trace)
-        has_undo = any("undo" in h.statements[step] and "give_up" not in h.statements[step]
-                       and not h.statements[step]["undo"].get("cleanup") for step in started)
-        if not has_lost_work and (not has_undo or h.blocks(started[-1], "shielded")):
-            continue
-        if not any(what == "cancelled" for _, what in trace):
-            yield Violation("a run completes without seeing its cancellation", run)
-        for step in started:
-            if "undo" in h.statements[step] and h.is_left_applied(run, step):
-                yield Violation("a cancelled run leaves a step applied", run, step)
+            and not h.sent("retry", run=each.key)]
 
 
 def cancellations_reach_children(h: History) -> Violations:
-    """Also those from before a restart."""
     for command in _cancellations(h):
         for child in [each for each in h.live_runs() if each.startswith(command.key + ".")]:
             status = h.statuses[child][-1]
@@ -42,6 +22,64 @@ def cancellations_reach_children(h: History) -> Violations:
             if status["phase"] and ended > command.replied + 10 * MINUTE_MS and not (
                     status["cancel_requested"] or h.blocks(child.partition(".")[2], "shielded")):
                 yield Violation("a cancellation misses a child", child)
+
+
+def only_rejections_fail_runs(h: History) -> Violations:
+    for note in h.noted("failed"):
+        if h.statements[note.step].get("handler") in ("throw", "flaky"):
+            yield Violation("a handler's exception passes for a rejection", note.run, note.step)
+    for run in h.live_runs():
+        if h.phase(run) == "failed" and not h.may_be_cancelled(run) and not any(
+                note.value == "failed" for note in h.noted("throws", run)):
+            yield Violation("a run fails without a rejection or cancellation", run)
+
+
+def _tree(h: History, run: str) -> list[str]:
+    """It and its descendants, apart from those of the rounds that a restart has made final."""
+    return [run, *(each for step, statement in h.statements.items()
+                   if f"{run}.{step}" in h.statuses
+                   and statement["flow"] not in h.restarted_flows(run)
+                   for each in _tree(h, f"{run}.{step}"))]
+
+
+def _left_applied(h: History, run: str) -> list[tuple[str, str]]:
+    """The steps in its tree whose undo steps are due if it is undone, and have not run."""
+    return [(each, step) for each in _tree(h, run) for step, statement in h.statements.items()
+            if "undo" in statement and statement["flow"] not in h.restarted_flows(each)
+            and h.is_left_applied(each, step)]
+
+
+def failed_runs_undo_their_children(h: History) -> Violations:
+    for run in [each for each in h.live_runs() if h.phase(each) == "failed"]:
+        for child, step in _left_applied(h, run):
+            if child != run:
+                yield Violation("a failed run leaves a child's step applied", child, step)
+
+
+def given_up_steps_are_undone(h: History) -> Violations:
+    """A completed run's result shows which steps it has never received."""
+    for run in [each for each in h.live_runs() if h.phase(each) == "completed"]:
+        for step, outcome in dict(line.split() for line in h.result(run)).items():
+            statement, child = h.statements[step], f"{run}.{step}"
+            if outcome not in ("started", "uncertain") or "no_wait" in statement:
+                continue
+            if "undo" in statement and h.is_left_applied(run, step) or (
+                    child in h.statuses and _left_applied(h, child)):
+                yield Violation("a step that was given up is not undone", run, step)
+            if "undo" not in statement and statement["do"] in ("effect", "call") and (
+                    h.has_taken_effect(run, step) and not h.letters(run)):
+                yield Violation("a step that was given up takes effect without a trace", run, step)
+
+
+def undoing_waits_for_the_tree(h: History) -> Violations:
+    """A worker abandons an attempt at its timeout, and an operator may cancel one."""
+    for run in [] if h.sent("cancel effect") else h.live_runs():
+        for undo in h.undoing(run)[:1]:
+            for each in h.attempts:
+                is_running = each.run in _tree(h, run) and each.ended > undo.began + LATENCY_MS
+                if is_running and not (each.step.startswith("undo") or "timeout" in h.options(
+                        each.step) or h.has_crash(each.began, each.ended)):
+                    yield Violation("undoing begins while a step still runs", each.run, each.step)
 
 
 def only_begun_steps_are_uncertain(h: History) -> Violations:
@@ -84,9 +122,8 @@ def undoing_does_not_linger(h: History) -> Violations:
             yield Violation("a failing run shows no error", run)
         for step, statement in h.statements.items():
             child = h.statuses.get(f"{run}.{step}", [{}])[0]
-            if "undo" in statement and statement["flow"] == h.statements[note.step]["flow"] and (
-                    child.get("phase") == "running" and not child["cancel_requested"]
-                    and h.program["cancellation"] == "stop"):
+            if child.get("phase") == "running" and not child["cancel_requested"] and (
+                    statement["flow"] == h.statements[note.step]["flow"]):
                 yield Violation("undoing waits for a child that it has not cancelled", run, step)
 
 
@@ -163,18 +200,16 @@ def reused_keys_start_one_run(h: History) -> Violations:
         has_unknown_field = "extra" in each.body and any(
             back.sent <= each.replied and each.sent <= back.replied for back in h.sent("go back"))
         code = each.error and each.error["code"]
-        if code == "refused" or code == "invalid_argument" and not has_unknown_field:
+        # Each start has another input, which an unfinished run rejects.
+        may_be_in_use = each.subject["phase"] not in ("", "completed") or any(
+            other.sent <= each.replied for other in others)
+        is_in_use = may_be_in_use and each.error and each.error.get("reason") == "run_exists"
+        if code == "refused" and not is_in_use or (
+                code == "invalid_argument" and not has_unknown_field):
             yield Violation("a key cannot be reused", run, unique, str(each.error))
-        # A signal that another start's run has left unread starts the next run.
-        began = min((note.time for note in h.noted("receives", run)
-                     if note.step == "input" and note.value["id"] == unique), default=0)
-        may_follow = each.value is False and any(
-            each.sent - RECOVERY_MS <= note.time <= began for note in h.noted("returns", run))
-        if not each.error and each.value != (unique in inputs) and not may_follow:
+        if each.value is False or each.may_be_applied != (unique in inputs) and (
+                code != "outcome_unknown"):
             yield Violation("a start is wrong about its run", run, unique)
-        if each.value is False and each.subject["phase"] in ("", "completed") and not any(
-                other.sent <= each.replied for other in others):
-            yield Violation("a finished run is not replaced", run, unique)
     for again in [each for each in h.commands if each.name == "repeat reuse" and not each.error]:
         started = (again.subject.get("status") or {}).get("started_ms") or 0
         is_alone = not any(each.key == again.key and each.body != again.body
@@ -185,17 +220,15 @@ def reused_keys_start_one_run(h: History) -> Violations:
 
 
 def sessions_are_separate(h: History) -> Violations:
-    """A session takes the signal that came with its own start, or one that the previous session
-    has left unread, and can start its child."""
+    """A session takes the signal that came with its own start, and can start its child."""
     begun = {note.value["id"] for note in h.noted("receives") if note.step == "input"}
-    begun |= {each.body["id"] for each in h.commands
-              if each.name == "reuse key" and each.may_be_applied and each.value is not True}
     for note in [each for each in h.notes if each.run.startswith(SESSION)]:
         if note.what == "failed" or note.what == "receives" and note.value["id"] not in begun:
             yield Violation("an earlier run reaches the next one", note.run, note.step)
 
 
-RULES = [cancelled_runs_are_undone, cancellations_reach_children, only_begun_steps_are_uncertain,
+RULES = [cancellations_reach_children, only_rejections_fail_runs, failed_runs_undo_their_children,
+         given_up_steps_are_undone, undoing_waits_for_the_tree, only_begun_steps_are_uncertain,
          bugs_make_runs_stuck, undoing_does_not_linger, remaining_steps_can_be_stopped,
          failed_runs_leave_their_queues, retries_come_first, late_retries_name_their_option,
          reused_keys_start_one_run, sessions_are_separate]

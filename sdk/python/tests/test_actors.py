@@ -2,9 +2,12 @@
 
 import dataclasses
 import decimal
+import functools
 import io
 import math
 import sys
+import threading
+import time
 import uuid
 from datetime import date, datetime, timedelta, timezone
 from typing import Annotated, Any, Literal
@@ -16,8 +19,8 @@ import conformance_app
 import troupe
 from conformance_app import Color, Counter, Store
 from in_memory import run_turn
-from troupe._values.codecs import codec_of
-from troupe._values.codecs import Types
+from troupe._values.codecs import Types, codec_of
+from troupe._workflow.results import codec_for
 
 EMPTY = {"answer": "", "count": 0, "label": ""}
 DAY = datetime(1970, 1, 2, tzinfo=timezone.utc)
@@ -167,7 +170,7 @@ def nested(levels):
 
 
 @pytest.mark.parametrize("body, text", [
-    (lambda self, c: setattr(self, "dta", 1), "dta: is not a field"),
+    (lambda self, c: setattr(self, "dta", 1), "dta: would be lost"),
     (lambda self, c: 5, "return type hint"),
     (lambda self, c: sys.exit(3), "SystemExit"),
     (lambda self, c: c.publish(1), "has no events"),
@@ -329,32 +332,183 @@ class User:
 
 
 @pytest.mark.parametrize("stored, version, kept", [("h(a)", 2, "h(a)"), ("", 1, "reset")])
-def test_validators_change_a_message_but_no_stored_value(stored, version, kept):
+def test_validators_change_neither_a_message_nor_a_stored_value(stored, version, kept):
     app = troupe.App("a", version=2)
     app.actor(User)
     state = {"logins": [{"password": stored}], "prices": [{"cents": 110}], "level": 1}
-    add = {"name": "add", "params": {"login": {"password": "b"}, "price": {"cents": 200}}}
+    add = {"name": "add", "params": app._types["User"].handlers["add"].message(
+        (Login(password="b"), Price(200)), {})}
     assert run_turn(app, "User", state, [add], state_version=version) == [{"value": [], "state": {
         "logins": [{"password": kept}, {"password": "h(b)"}],
         "prices": [{"cents": 110}, {"cents": 210}], "level": 1}}]
 
 
-def test_a_value_in_an_attribute_that_is_not_stored_is_reported(caplog):
+def test_a_validator_still_rejects_a_message_and_that_of_a_parameter_runs_once():
+    app = troupe.App("a")
+
+    @app.actor
+    class Till:
+        @troupe.api
+        def add(self, c: troupe.Context,
+                logins: Annotated[list[Login], pydantic.Field(min_length=1)],
+                cents: Annotated[int, pydantic.AfterValidator(lambda cents: cents + 1)]) -> str:
+            return f"{logins[0].password} {cents}"
+
+    valid, invalid = run_turn(app, "Till", {}, [
+        {"name": "add", "params": {"logins": [{"password": text}], "cents": 1}}
+        for text in ("a", "")])
+    assert (valid, invalid["code"]) == ({"value": "a 2"}, "invalid_argument")
+
+
+Taxed = Annotated[int, pydantic.AfterValidator(lambda cents: cents * 12 // 10)]
+
+
+@dataclasses.dataclass
+class Line:
+    item: str
+    cents: Taxed  # Only Troupe runs this validator.
+
+    def __post_init__(self):
+        self.item = self.item.strip()
+
+
+class Basket(pydantic.BaseModel):
+    lines: list[Line]
+    fees: list[Taxed]
+
+    @pydantic.model_validator(mode="after")
+    def with_tip(self):
+        self.lines[0].cents += 1
+        return self
+
+
+class Member(pydantic.BaseModel):
+    email: Annotated[str, pydantic.AfterValidator(str.lower)]
+    points: Annotated[int, pydantic.AfterValidator(lambda points: min(2 * points, 100))] = 0
+
+
+@pytest.mark.parametrize("hint, is_from_client, sent, received", [
+    (Member, True, {"email": "Ann@X"}, "email='ann@x' points=0"),
+    (Member, False, {"email": "a", "points": 60}, "email='a' points=60"),
+    (list[Line], True, [{"item": " tea", "cents": 100}], "[Line(item='tea', cents=120)]"),
+    (Annotated[list[Price], pydantic.AfterValidator(lambda prices: prices * 2)], True,
+     [{"cents": 210}], "[Price(cents=210, notes=[]), Price(cents=210, notes=[])]"),
+    (Basket, True, {"lines": [{"item": "tea ", "cents": 0}], "fees": [120]},
+     "lines=[Line(item='tea', cents=0)] fees=[120]")])
+def test_validators_normalise_json_but_never_add_to_what_a_sender_has_made(
+        hint, is_from_client, sent, received):
+    app = troupe.App("a")
+
+    @app.actor
+    class Till:
+        @troupe.api
+        def add(self, c: troupe.Context, value: hint) -> str:
+            return str(value)
+
+    item = {"kind": "call" if is_from_client else "message", "name": "add"}
+    assert run_turn(app, "Till", {}, [item | {"params": {"value": sent}}]) == [{"value": received}]
+
+
+@dataclasses.dataclass
+class Cart:
+    total: int = dataclasses.field(init=False, default=0)
+    notes: list[str] = dataclasses.field(init=False, default_factory=list)
+    cache: int = dataclasses.field(init=False, default=0, compare=False)
+
+
+class Session(pydantic.BaseModel):
+    name: str = ""
+    _hits: int = 0
+    _title: str = ""
+    _lock: Any = pydantic.PrivateAttr(default_factory=threading.Lock)
+
+    def model_post_init(self, _):
+        self._title = self.name.title()
+
+
+@pytest.mark.parametrize("hint", [lambda cls: cls, lambda cls: Annotated[cls, troupe.Exact]])
+@pytest.mark.parametrize("cls, name", [(Cart, "total"), (Session, "_hits")])
+def test_a_value_in_an_attribute_that_is_not_stored_is_rejected(hint, cls, name):
+    codec, value = Types().codec(hint(cls)), cls()
+    codec.encode(value)
+    setattr(value, name, 1)
+    with pytest.raises(ValueError, match="would be lost|would come back|Unexpected keyword"):
+        codec.encode(value)
+
+
+def test_an_attribute_that_comes_back_or_is_declared_a_cache_is_accepted():
+    cart = Cart()
+    cart.cache = 1
+    assert codec_of(Cart).encode(cart) == {}
+    assert codec_of(Session).encode(Session(name="ann")) == {"name": "ann"}
+
+
+class Reply(pydantic.BaseModel):
+    """As those of an API's client."""
+
+    text: str = ""
+    _headers: dict = {}
+
+
+@pytest.mark.parametrize("hint", [list[Reply], list[Annotated[Reply, troupe.Exact]]])
+def test_a_step_s_result_may_lose_a_private_attribute_which_then_cannot_be_read(hint):
+    codec, reply = codec_for(hint, True), Reply(text="hi")
+    assert codec.decode(codec.encode([reply]))[0]._headers == {}
+    reply._headers["cost"], reply._request_id = 3, "r-1"
+    loaded, = codec.decode(codec.encode([reply]))
+    assert (loaded.text, hasattr(loaded, "_headers"), hasattr(loaded, "_request_id")) == (
+        "hi", False, False)
+    assert Types().codec(Reply).encode(loaded) == {"text": "hi"}
+
+
+def test_a_step_s_result_may_lose_no_attribute_that_would_come_back_as_its_default():
     @dataclasses.dataclass
-    class Cart:
-        total: int = dataclasses.field(init=False, default=0)
-        cache: int = dataclasses.field(init=False, default=0, compare=False)
+    class Receipt:
+        _token: str = dataclasses.field(init=False, default="")
 
-    class Session(pydantic.BaseModel):
-        _hits: int = 0
+    for value, name in (Receipt(), "_token"), (Cart(), "notes"):
+        setattr(value, name, ["t"])
+        with pytest.raises(ValueError, match=f"{name}: would be lost"):
+            codec_for(type(value), True).encode(value)
+    with pytest.raises(ValueError, match="reserved"):
+        codec_for(Any, True).encode({"$troupe.dropped": [], "value": 1})
 
-    cart, session = Cart(), Session()
-    cart.cache = session._hits = 1
-    for value in cart, session, session:
-        assert codec_of(type(value)).encode(value) == {}
-    assert [each.split()[0] for each in caplog.messages] == ["Session._hits"]
-    cart.total = 30
-    assert codec_of(Cart).encode(cart) == {} and "Cart.total" in caplog.text
+
+SHARED = []
+
+
+class Plain:
+    _count: int = 0
+    _seen: list[int] = []
+
+    def __init__(self):
+        self._began, self._lock, self._shared = time.monotonic_ns(), threading.Lock(), SHARED
+
+    @functools.cached_property
+    def _client(self):
+        return object()
+
+
+@pytest.mark.parametrize("base, act, lost", [
+    (Plain, lambda self: setattr(self, "_count", 1), "_count"),
+    (Plain, lambda self: setattr(self, "_new", 1), "_new"),
+    (Plain, lambda self: self._seen.append(1), "_seen"),
+    (Plain, lambda self: (self._client, self._shared.append(1), setattr(self, "_count", 0)), ""),
+    (Cart, lambda self: self.notes.append("a"), "notes"),
+    (Cart, lambda self: setattr(self, "cache", 1), ""),
+    (Session, lambda self: setattr(self, "_hits", 1), "_hits"),
+    (Session, lambda self: self._lock.acquire(), "")])
+def test_a_handler_fails_if_it_changes_an_attribute_that_is_not_stored(base, act, lost):
+    app = troupe.App("a")
+
+    @app.actor
+    class Probe(base):
+        @troupe.api
+        def change(self, c: troupe.Context) -> None:
+            act(self)
+
+    result, = run_turn(app, "Probe", {"name": ""} if base is Session else {}, [{"name": "change"}])
+    assert f"{lost}: would be lost" in result["error"] if lost else "error" not in result
 
 
 def test_a_secret_and_an_ambiguous_union_get_their_own_advice():

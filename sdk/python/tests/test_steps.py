@@ -33,7 +33,7 @@ class Site:
 
     def start(self, function: Callable[[troupe.Workflow], Awaitable[Any]],
               **options: Any) -> troupe.RunStatus[Any]:
-        app = troupe.App("a", cancellation="stop")
+        app = troupe.App("a")
 
         @app.workflow(signals=[Go])
         async def flow(w: troupe.Workflow, has_restarted: bool = False) -> Any:
@@ -124,10 +124,11 @@ def test_a_listed_error_is_raised_again_and_fails_the_run(site: Site) -> None:
     assert site.notes == ["fail", "fetch failed", "undo"]
 
 
-def test_an_uncertain_step_with_an_undo_step_fails_the_run(site: Site) -> None:
+def test_an_uncertain_step_is_undone_only_once_its_run_is_cancelled(site: Site) -> None:
     status = site.start(lambda w: w.options(retries=1, timeout=SECOND).step(
         "a", site.do, "slow", 5).undo(site.do, what="undo"))
-    assert (status.phase, site.notes) == ("failed", ["slow", "slow", "undo"])
+    assert (status.phase, site.notes) == ("stuck", ["slow", "slow"])
+    assert (site.after(site.run.cancel).phase, site.notes[2:]) == ("failed", ["undo"])
 
 
 def test_a_stuck_run_shows_its_causes_and_a_cancellation_cleans_it_up(site: Site) -> None:
@@ -173,7 +174,7 @@ def test_a_cancellation_undoes_a_run_whose_result_is_too_large(site: Site, size:
 def test_wait_for_cancels_a_step_which_is_undone_if_it_may_have_run(
         site: Site, what: str, seconds: int, notes: list[str]) -> None:
     async def flow(w: troupe.Workflow) -> None:
-        with contextlib.suppress(asyncio.TimeoutError):
+        with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(w.step("a", site.do, what, 5).undo(site.do, "undo"), seconds)
 
     assert (site.start(flow).phase, site.notes) == ("completed", notes)
@@ -214,13 +215,13 @@ def test_a_bug_beside_a_cancellation_leaves_the_step_to_the_repair(site: Site) -
 
 
 @pytest.mark.parametrize("end, phase, notes", [
-    ("return", "completed", ["reject", "first"]), ("restart", "completed", ["reject", "first"]),
-    ("reject", "failed", ["reject", "undo", "first"]), ("bug", "stuck", [])])
+    ("return", "completed", ["second", "first"]), ("restart", "completed", ["second", "first"]),
+    ("reject", "failed", ["second", "undo", "first"]), ("bug", "stuck", [])])
 def test_cleanup_steps_run_in_reverse_unless_the_run_is_stuck(
         site: Site, end: str, phase: str, notes: list[str]) -> None:
     async def flow(w: troupe.Workflow) -> None:
         await w.step("a", int).cleanup(site.do, "first").undo(site.do, "undo")
-        await w.step("b", int).cleanup(site.do, "reject")
+        await w.step("b", int).cleanup(site.do, "second")
         if end == "restart":
             w.restart(True)
         if end != "return":

@@ -19,12 +19,12 @@ import pytest
 
 import troupe
 from conformance_app import Approve
+from earlier_rules import begin_runs_with
 from troupe._workflow.live import runs
 from troupe.testing import Cluster, wait_until
 
 pytestmark = pytest.mark.skipif("TROUPED" not in os.environ, reason="TROUPED is not set")
 MS, HOUR = timedelta(milliseconds=1), timedelta(hours=1)
-needs_groups = pytest.mark.skipif(sys.version_info < (3, 11), reason="needs Python 3.11")
 names = (f"app{number}" for number in itertools.count())
 
 
@@ -73,7 +73,7 @@ class Site:
         os.environ["TROUPE_READY_FILE"] = str(ready)
         try:
             self.workers.append(Worker(self.app, self.cluster, **self.options))
-            wait_until(lambda: ready.exists() or self.workers[-1].task.done())
+            wait_until(lambda: self.cluster._take_readiness(ready) or self.workers[-1].task.done())
         finally:
             del os.environ["TROUPE_READY_FILE"]
         if self.workers[-1].task.done():
@@ -161,7 +161,7 @@ def test_asyncio_tools_give_the_same_order_in_a_replay(site):
         while pending:
             done, pending = await asyncio.wait(pending, return_when=asyncio.FIRST_COMPLETED)
             trace += [hash(task) for task in (*done, *pending)]
-        with contextlib.suppress(asyncio.TimeoutError):
+        with contextlib.suppress(TimeoutError):
             await asyncio.wait_for(w.signal(Approve), 0.001)
         trace.append(await asyncio.wait_for(w.step("quick", int, 7), 3600))
         for each in asyncio.as_completed([w.step("echo", int, number) for number in range(3)]):
@@ -178,7 +178,6 @@ def test_asyncio_tools_give_the_same_order_in_a_replay(site):
     assert ("deadline", "abandoned") in site.steps("name", "state")
 
 
-@needs_groups
 def test_a_signal_that_loses_a_wait_or_a_timeout_stays_queued(site):
     async def flow(w: troupe.Workflow) -> list[bool]:
         await asyncio.wait([w.signal(Approve), w.sleep(MS)], return_when=asyncio.FIRST_COMPLETED)
@@ -199,7 +198,6 @@ def decline() -> None:
     raise troupe.Reject("declined")
 
 
-@needs_groups
 def test_a_task_group_fails_the_run_but_lets_a_shielded_scope_end(site):
     done = []
 
@@ -436,12 +434,12 @@ def test_an_async_attempt_publishes_and_learns_of_a_cancellation(site):
         except troupe.RunCancelled:
             return "stopped"
 
-    run = site.deploy(flow, cancellation="stop")
+    run = site.deploy(flow)
     run.start()
     event = next(each.value for each in run.watch() if each.value.step)
     assert (event.attempt, event.data) == (1, {"token": "a"})
     run.cancel()
-    assert run.result() == "stopped"
+    assert settled(run).undone
     (attempt,) = undone
     assert attempt.undone_key == attempt.result != attempt.key and not attempt.cancelled
 
@@ -459,7 +457,7 @@ def test_a_cancellation_stops_a_function_that_waits_for_a_queue(site):
         asyncio.create_task(feed())
         await asyncio.wait_for(queue.get(), 3600)
 
-    run = site.deploy(flow, cancellation="stop")
+    run = site.deploy(flow)
     run.start()
     wait_until(lambda: run.status().steps == 3)
     run.cancel()
@@ -467,7 +465,7 @@ def test_a_cancellation_stops_a_function_that_waits_for_a_queue(site):
 
 
 @pytest.mark.parametrize("has_options", [False, True])
-def test_a_function_that_undoes_a_child_takes_keywords_as_in_w_step(site, has_options):
+def test_a_function_that_cleans_up_after_a_child_takes_keywords_as_in_w_step(site, has_options):
     undone = []
 
     def revoke(*, retries: int) -> object:
@@ -477,7 +475,7 @@ def test_a_function_that_undoes_a_child_takes_keywords_as_in_w_step(site, has_op
     async def flow(w: troupe.Workflow, is_parent: bool) -> None:
         if is_parent:
             step = w.child(site.flow, "child", False)
-            await (step.undo_options() if has_options else step).undo(revoke, retries=3)
+            await (step.undo_options() if has_options else step).cleanup(revoke, retries=3)
             raise troupe.Reject("no")
 
     assert (outcome(site, flow, True), undone) == ("failed: no", [3])
@@ -499,13 +497,14 @@ def test_an_undo_step_may_be_a_call(site):
     async def flow(w: troupe.Workflow) -> None:
         stock = site.stock
         await w.call(stock, "k", stock.add, 5).undo(stock, "k", stock.add, by=-4)
-        await asyncio.wait_for(w.signal(Approve), 0.001)
+        raise troupe.StepFailed("no")
 
-    assert outcome(site, flow, declare=declare).startswith("failed: TimeoutError")
+    assert outcome(site, flow, declare=declare) == "failed: no"
     assert site.cluster.client.ref(site.stock, "k").call(site.stock.add, 0) == 1
 
 
-def test_the_default_cancellation_waits_for_a_step_and_interrupts_once(site):
+def test_a_stored_run_keeps_the_rule_interrupt_under_the_new_version(site, monkeypatch):
+    begin_runs_with(monkeypatch, "interrupt")
     gate = threading.Event()
 
     def reserve() -> str:
@@ -516,7 +515,7 @@ def test_the_default_cancellation_waits_for_a_step_and_interrupts_once(site):
         made = await w.step("reserve", reserve)
         try:
             await asyncio.sleep(3600)
-        except troupe.Cancelled:
+        except troupe.RunCancelled:
             await w.signal(Approve)
             return f"released {made}"
 
@@ -525,7 +524,10 @@ def test_the_default_cancellation_waits_for_a_step_and_interrupts_once(site):
     run.cancel()
     gate.set()
     wait_until(lambda: run.status().steps == 3)
-    site.deploy(flow, cancellation="stop")  # The rule is fixed at a run's start.
+    monkeypatch.undo()
+    with pytest.raises(troupe.Error, match="follow the steps in the changelog, and raise"):
+        site.deploy(flow)
+    site.deploy(flow, 2)
     run.signal(Approve(True))
     assert run.result() == "released booking"
 
@@ -559,7 +561,7 @@ def test_a_cancellation_ends_the_retries_that_a_restart_waits_for(site):
             w.restart(again=False)
         await w.sleep(HOUR)
 
-    run = site.deploy(flow, cancellation="stop")
+    run = site.deploy(flow)
     run.start(True)
     wait_until(tried.is_set)
     run.cancel()
@@ -684,11 +686,6 @@ def test_the_released_engine_is_imported_only_for_its_runs():
     subprocess.run([sys.executable, "-c", "import sys, conformance_app as c; c.app.schema(); "
                     "assert 'troupe._workflow.released' not in sys.modules"], check=True,
                    cwd=os.path.dirname(__file__))
-
-
-def test_a_worker_advises_once_on_the_workflows_without_a_rule_for_cancellation(site, caplog):
-    site.deploy(exits, declare=lambda app: app.workflow(cancellation="interrupt")(spins))
-    assert caplog.text.count("cancelling a run of W only") == 1
 
 
 def test_a_watch_after_the_result_has_the_events_since_the_start(site):

@@ -33,8 +33,6 @@ MISTAKES = {
         "struct s {}; FLOW(RUN using signals = troupe::list<s>;)",
     "give this signal a struct of its own":
         "FLOW(RUN using signals = troupe::list<in>;)",
-    "declare `cancellation` as static constexpr":
-        "FLOW(RUN static inline auto cancellation = troupe::cancellation_rule::stop;)",
     "rename this signal":
         "struct cancel { TROUPE_FIELDS(cancel) }; FLOW(RUN using signals = troupe::list<cancel>;)",
     "add a workflow with workflows<...>()":
@@ -56,7 +54,7 @@ def main() -> int:
     source = PRELUDE + "".join(f"namespace mistake_{i} {{ {code} }}\n"
                                for i, code in enumerate(MISTAKES.values())) + DISCARDED_STEPS
     no_limit = ["-ferror-limit=0"] if "clang" in compiler else []
-    command = [compiler, "-std=c++20", f"-I{ROOT}", "-fdiagnostics-color=never", "-fsyntax-only",
+    command = [compiler, "-std=c++23", f"-I{ROOT}", "-fdiagnostics-color=never", "-fsyntax-only",
                *no_limit, "-x", "c++", "-"]
     output = subprocess.run(command, input=source, text=True, capture_output=True,
                             check=False).stderr

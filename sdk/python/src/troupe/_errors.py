@@ -13,11 +13,7 @@ from datetime import timedelta
 from types import CodeType, FrameType
 from typing import Any
 
-from ._forks import ProcessLock
-
 log = logging.getLogger("troupe")
-# In Python 3.11.7, `ast.parse` can raise SystemError if two threads call it at once.
-parsing = ProcessLock()
 
 TEXT_BYTES_MAX = 4096
 # In a recorded error, the stack and the causes follow this. No workflow sees them.
@@ -130,28 +126,32 @@ class Mismatch(ValueError):
 class StepFailed(Exception):
     """A step of a workflow was rejected. If nothing catches this, the run has failed."""
 
-    # If the called handler threw: the number of steps that the run had at the delivery.
+    # Under an earlier rule, if the called handler threw: the run's steps at the delivery.
     _bug_at_step: int | None = None
 
 
-class Cancelled(StepFailed):
-    """The run was cancelled. Raised once, by a wait for a sleep, a signal or a child, under the
-    default rule `cancellation="interrupt"`."""
-
-
 class RunCancelled(Exception):
-    """A run with the rule "strict" or "stop" was cancelled. Raised by every step that is not
-    shielded. A strict run fails even if its function catches this."""
+    """The run was cancelled. Raised by every step that is not shielded. A run whose function has
+    received this is undone and fails, whatever the function returns."""
 
 
-class StepTimeout(StepFailed, TimeoutError):
-    """The deadline of `Step.within` came first. The step itself continues. If nothing catches
-    this, a strict run is stuck, and any other fails."""
+class StepTimeout(TimeoutError):
+    """The deadline of `Step.within` came first. The step continues until the function ends, and is
+    then stopped and undone unless a later wait has received it. If nothing catches this, the run is
+    stuck."""
+
+
+class Cancelled(RunCancelled, StepFailed):
+    """In a stored run of the rule "interrupt", one wait for a sleep, signal or child raises it."""
+
+
+# In a stored run of an earlier rule, `except StepFailed` also catches a deadline.
+EarlierStepTimeout = type("StepTimeout", (StepTimeout, StepFailed), {"__module__": __name__})
 
 
 class StepUncertain(Exception):
-    """A step may or may not have run. If nothing catches this, the run is stuck; but if `w.step`
-    started the step and it has an undo step, the run is undone and fails."""
+    """A step has reached its own retry limit, and may or may not have run. If the function catches
+    this, the step's undo step runs when the function ends. Otherwise the run is stuck."""
 
     _details = ""  # The stack and causes of the step's last error.
 
@@ -171,9 +171,9 @@ def is_library(path: str) -> bool:
 
 
 def leaves(error: BaseException) -> list[BaseException]:
-    """Of the exception group that a task group raises. Python 3.10 has no class for it."""
-    if any(base.__name__ == "BaseExceptionGroup" for base in type(error).__mro__):
-        return [leaf for each in getattr(error, "exceptions") for leaf in leaves(each)]
+    """Of the exception group that a task group raises."""
+    if isinstance(error, BaseExceptionGroup):
+        return [leaf for each in error.exceptions for leaf in leaves(each)]
     return [error]
 
 
@@ -238,8 +238,7 @@ def message_with_details(error: BaseException) -> str:
 def misdeclared(declared: Any, problem: object) -> DefinitionError:
     """An error that starts with the file and line of a class or function."""
     try:
-        with parsing.lock:
-            place = f"{inspect.getsourcefile(declared)}:{inspect.getsourcelines(declared)[1]}: "
-    except (OSError, TypeError, SystemError):  # The user's threads may parse too.
+        place = f"{inspect.getsourcefile(declared)}:{inspect.getsourcelines(declared)[1]}: "
+    except (OSError, TypeError):
         place = ""
     return DefinitionError(f"{place}{declared.__qualname__}: {problem}")

@@ -3,12 +3,13 @@
 import crypto from "node:crypto";
 import * as z from "zod";
 import { actor, type Actor } from "../actor.js";
+import { StepTimeout } from "../errors.js";
 import { Codec } from "../values/codec.js";
 import { shorten } from "../values/json.js";
 import { describe } from "../worker/location.js";
 import type { Handler, Implementation } from "../worker/turn.js";
 import type { Workflow } from "../workflow.js";
-import type { Cancellation, UndoAttempt, WorkflowFunction } from "./context.js";
+import type { UndoAttempt, WorkflowFunction } from "./context.js";
 import type { Execution } from "./live/execution.js";
 import type { Effect, EffectStep, LiveStep } from "./live/step.js";
 import type { Wait } from "./live/waits.js";
@@ -33,8 +34,6 @@ export interface Probe {
 export interface WorkflowCode {
   readonly type: Workflow;
   readonly run: WorkflowFunction;
-  /** Undefined if neither the app nor the workflow has chosen. */
-  readonly cancellation: Cancellation | undefined;
   readonly retentionMs: number;
   readonly stepTimeoutMs: number;
   readonly location: string | undefined;
@@ -70,11 +69,7 @@ export function resultCodec(schema: z.ZodType): Codec {
 }
 
 export function hash(text: string): string {
-  // From Node.js 20.12. It takes a third of the time, because it creates no native object.
-  const { hash: hashOnce } = crypto as { hash?: (name: string, text: string, as: "hex") => string };
-  const digest =
-    hashOnce?.("sha256", text, "hex") ?? crypto.createHash("sha256").update(text).digest("hex");
-  return digest.slice(0, 32);
+  return crypto.hash("sha256", text).slice(0, 32);
 }
 
 /** From 0 to below 1. */
@@ -89,6 +84,10 @@ export function never(): Promise<never> {
 export function divergence(difference: string): string {
   return `the code differs from the journal: ${difference}; it must be deterministic, and test ` +
     "w.version before it changes a step";
+}
+
+export function timeoutOf(label: string, ms: number): StepTimeout {
+  return new StepTimeout(`${label} did not end within ${ms} ms`);
 }
 
 export function needsLiveRuns(feature: string): TypeError {
@@ -132,12 +131,12 @@ export function implementWorkflow(code: WorkflowCode): Implementation[] {
       loaded ??= (await import("./released/handlers.js")).handlersOf(code);
       return loaded[index]?.get(name)?.(c, input);
     }]));
-    return { type, handlers, isReplay: true, location: code.location };
+    return { type, handlers, isReplay: true, retryExceptions: false, location: code.location };
   };
   const result = z.object({ state: z.string(), text: z.string() });
   const internal = { run: { params: effectRequest, result } };
   return [
-    { ...implement(code.type as unknown as Actor, 0), workflow: code },
+    { ...implement(code.type, 0), workflow: code },
     { ...implement(actor(stepTypeOf(code.type.name), { internal }), 1),
       timeoutMs: code.stepTimeoutMs },
   ];

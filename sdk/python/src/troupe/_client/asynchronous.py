@@ -9,11 +9,11 @@ import math
 from collections.abc import AsyncGenerator, Awaitable, Callable
 from dataclasses import dataclass, field, replace
 from datetime import timedelta
-from typing import Any, Concatenate, Generic, NamedTuple, ParamSpec, TypeVar, cast, overload
+from typing import (Any, Concatenate, Generic, NamedTuple, ParamSpec, Self, TypeVar, Unpack, cast,
+                    overload)
 from urllib.parse import quote, urlencode
 
 from pydantic_core import to_json
-from typing_extensions import Self, Unpack
 
 from .. import _tracing
 from .._definitions.actors import ActorType, type_of
@@ -24,6 +24,7 @@ from .._network.access import Token
 from .._network.connection import (EXACT_JSON, NETWORK_SECONDS, Access, Connection, Reply,
                                    TokenFunctionFailed, is_transient)
 from .._values.codecs import JSON, VOID, encode_untyped, from_time_ms, same, seconds
+from .._values.validators import sending
 from .batches import Batches
 from .calls import Address, Call, Caller, segment
 from .misuse import check_not_in_workflow, check_not_own_command
@@ -289,7 +290,8 @@ class AsyncRef(Generic[A]):
 
     async def send(self, handler: Callable[Concatenate[A, Context, P], object] | str, /,
                    *args: P.args, **kwargs: P.kwargs) -> None:
-        """Returns once a command is stored in the inbox, without waiting for its handler."""
+        """Returns once a command is stored in the inbox, without waiting for its handler. An
+        exception there is retried, and a rejection becomes a dead letter."""
         await self._call(handler, args, kwargs, waits=False)
 
     @overload
@@ -370,12 +372,12 @@ class AsyncRef(Generic[A]):
         if isinstance(method, str):
             if args:
                 raise TypeError("with a handler's name, pass the arguments by keyword")
-            return await self._post(method, encode_untyped(kwargs, is_sent=True), waits=waits,
+            return await self._post(method, sending(encode_untyped, kwargs, True), waits=waits,
                                     is_typed=False)
         if self._target.declared is None:
             raise TypeError("pass the handler's name, or make the ref from the actor's class")
         handler = self._target.declared.handler(method)
-        reply = await self._post(handler.name, handler.message(args, kwargs),
+        reply = await self._post(handler.name, sending(handler.message, args, kwargs),
                                  is_query=handler.kind == "query", waits=waits,
                                  is_typed=handler.result is not JSON)
         return Observed(handler.result.decode(reply.value), reply.cursor) if waits else reply
@@ -426,9 +428,10 @@ class AsyncRun(Generic[P, R]):
         self._awaited_cursor = ""  # The value of `_start_cursor` at the last call of `result`.
 
     async def start(self, /, *args: P.args, **kwargs: P.kwargs) -> bool | None:
-        """A repeat with the same input changes nothing, and another input is rejected. With the
-        option `reuse_key`, it returns whether a run has begun."""
-        given = self._workflow._input(args, kwargs)
+        """Returns whether a run has begun. A repeat with the same input changes nothing, and
+        another input is rejected. A cluster below feature level 8 says so only with `reuse_key`,
+        and the result is otherwise None."""
+        given = sending(self._workflow._input, args, kwargs)
         self._validate("start", given)
         return await self._start("", given)
 
@@ -436,7 +439,7 @@ class AsyncRun(Generic[P, R]):
         name = ("start-again" if self._reuses_key else "start") + suffix
         reply = await self._ref._post(name, message)
         self._start_cursor = reply.cursor
-        if not self._reuses_key:
+        if reply.value is None:
             return None
         has_begun = bool(reply.value["started"])
         for original in self._originals if has_begun else ():  # Their cursors are the old run's.
@@ -446,7 +449,7 @@ class AsyncRun(Generic[P, R]):
     async def signal(self, signal: object, *, idempotency_key: str | None = None) -> None:
         """A repeat with the same `idempotency_key` is not queued again."""
         ref = self._ref.options(idempotency_key=idempotency_key)
-        name, value = self._workflow._signal(signal)
+        name, value = sending(self._workflow._signal, signal)
         self._validate(name, value)
         await ref._post(name, value)
 
@@ -466,12 +469,13 @@ class AsyncRun(Generic[P, R]):
 
     async def start_and_signal(self, signal: object, /,
                                *args: P.args, **kwargs: P.kwargs) -> bool | None:
-        """Starts the run unless it exists, and signals it, both or neither. An unfinished run
-        keeps its input. It returns the same as `start`.
+        """Starts the run unless it exists, and signals it, both or neither. It returns the same
+        as `start`, and likewise rejects another input.
 
             await cart.start_and_signal(Add("nut"), customer="ann")
         """
-        given, (name, value) = self._workflow._input(args, kwargs), self._workflow._signal(signal)
+        given = sending(self._workflow._input, args, kwargs)
+        name, value = sending(self._workflow._signal, signal)
         self._validate("start", given)
         self._validate(name, value)
         return await self._start(f".{name}", {"input": given, "signal": value})

@@ -7,6 +7,7 @@ Encoding and decoding run none of the user's validators, which could change a st
 time, or lock it away. Only the decoders of `Types.validating` do, and those of an `ExactForm`.
 """
 
+import annotationlib
 import base64
 import contextlib
 import copy
@@ -21,26 +22,26 @@ import types
 import typing
 from collections.abc import Callable, Iterable
 from contextvars import ContextVar
-from datetime import date, datetime, timedelta, timezone
+from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
 from typing import Annotated, Any, ClassVar, Literal, NamedTuple, get_args, get_origin
 from uuid import UUID
 
 import pydantic
 
-from .. import _forks
 from .._errors import DefinitionError, log, misdeclared
 from .._errors import Mismatch as Mismatch
 from .._lazy import lazy
 from . import unset as _unset
-from . import unstored as _unstored
+from . import validators
 from .defaults import reads_changing_source, repeats_its_value
-from .exact import ExactForm, SortedFrozenSet, SortedSet, mismatch_of
+from .exact import ExactForm, SortedFrozenSet, SortedSet, is_same, mismatch_of
+from .unstored import Unstored, names_of_fields
 
 REQUIRED: Any = inspect.Parameter.empty
 ZERO: Any = object()  # As a default: the type's zero, which the server supplies.
 _NAME = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,63}")
-_EPOCH = datetime(1970, 1, 1, tzinfo=timezone.utc)
+_EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _MILLISECOND = timedelta(milliseconds=1)
 # The stored default of a generated field that may be None. For other types, it is null.
 _UNGENERATED = {"$troupe.generated": True}
@@ -344,33 +345,17 @@ def or_null(json_schema: Any) -> Any:
                             "$defs": json_schema.get("$defs", {})}
 
 
-def _resolve_names(hint: Any, namespace: dict[str, Any]) -> Any:
-    """Python 3.10 leaves the name in list["Tree"] as it is."""
-    if isinstance(hint, str):
-        return _resolve_names(eval(hint, namespace), namespace)
-    if not isinstance(hint, (types.GenericAlias, types.UnionType)):
-        return hint
-    origin: Any = typing.Union if isinstance(hint, types.UnionType) else get_origin(hint)
-    return origin[tuple(_resolve_names(each, namespace) for each in get_args(hint))]
-
-
 def hints_of(declared: Any) -> dict[str, Any]:
-    namespace = getattr(inspect.getmodule(declared), "__dict__", {})
     try:
-        return {name: _resolve_names(hint, namespace) for name, hint
-                in typing.get_type_hints(declared, include_extras=True).items()}
+        return typing.get_type_hints(declared, include_extras=True)
     except NameError as error:
         raise DefinitionError(f"{error}; define the types of hints at module level") from None
 
 
 def return_hint(function: Any) -> Any:
     """Leaves the hints of its parameters alone, whose types may exist only for type checkers."""
-    if sys.version_info >= (3, 14):
-        import annotationlib
-        hints = (annotationlib.get_annotations(function, format=annotationlib.Format.FORWARDREF)
-                 if callable(function) else {})
-    else:
-        hints = getattr(function, "__annotations__", {})
+    hints = (annotationlib.get_annotations(function, format=annotationlib.Format.FORWARDREF)
+             if callable(function) else {})
     hint = hints.get("return", Any)
     if hint is None or hint is Any or isinstance(hint, type) and not get_args(hint):
         return hint
@@ -379,9 +364,15 @@ def return_hint(function: Any) -> Any:
     try:
         resolved = typing.get_type_hints(types.SimpleNamespace(__annotations__={"return": hint}),
                                          namespace, parameters, include_extras=True)
-        return _resolve_names(resolved["return"], namespace)
+        return resolved["return"]
     except NameError as error:
         raise DefinitionError(f"{error}; define the types of hints at module level") from None
+
+
+def untyped_signature(function: Any, follow_wrapped: bool = True) -> inspect.Signature:
+    """Does not fail on a hint whose type exists only for type checkers."""
+    return inspect.signature(function, follow_wrapped=follow_wrapped,
+                             annotation_format=annotationlib.Format.FORWARDREF)
 
 
 def is_struct(hint: Any) -> bool:
@@ -403,7 +394,7 @@ def _marked(hint: Any, metadata: list[Any]) -> Any:
 
 def _check_nothing_is_lost(cls: type, value: Any) -> None:
     if type(value) is not cls and is_struct(type(value)):
-        if lost := _names_of_fields(type(value)) - _names_of_fields(cls):
+        if lost := names_of_fields(type(value)) - names_of_fields(cls):
             raise Mismatch(f"{LOST}, because a {cls.__name__} has no such field; use the "
                            f"type hint {type(value).__name__} | {cls.__name__}", min(lost))
     if extra := getattr(value, "__pydantic_extra__", None):
@@ -411,23 +402,11 @@ def _check_nothing_is_lost(cls: type, value: Any) -> None:
                        f"Annotated[{cls.__name__}, troupe.Exact]", min(extra))
 
 
-def _names_of_fields(cls: Any) -> set[str]:
-    if issubclass(cls, pydantic.BaseModel):
-        return set(cls.model_fields)
-    return {each.name for each in dataclasses.fields(cls) if each.init}
-
-
-# Older versions of Pydantic delete a model's validator while they rebuild it, even if another
-# thread has just completed the model.
-_rebuilds = _forks.ProcessLock()
-
-
 def fields_of(cls: type) -> list[Field]:
     """Of a Pydantic model, a dataclass, or a plain class with annotations."""
     if issubclass(cls, pydantic.BaseModel):
         if not cls.__pydantic_complete__:
-            with _rebuilds.lock:
-                cls.model_rebuild()
+            cls.model_rebuild()
         # The model checks its own constraints.
         return [Field(name, _marked(info.annotation, info.metadata),
                       REQUIRED if info.is_required() else info.default, info.default_factory)
@@ -493,7 +472,7 @@ def constructor_of(cls: type, validates: bool) -> Callable[[dict[str, Any]], Any
 
 def _needs_arguments(function: Callable[..., Any]) -> bool:
     return any(each.default is each.empty and each.kind <= each.POSITIONAL_OR_KEYWORD
-               for each in inspect.signature(function).parameters.values())
+               for each in untyped_signature(function).parameters.values())
 
 
 class Record:
@@ -605,18 +584,21 @@ class Types:
                  is_registered: bool = True, has_exact_forms: bool = True,
                  mark_unset: _unset.Marker = _unset.omit_defaults,
                  is_message: bool = False, is_strict: bool = False, narrows: bool = False,
-                 reads_retired: bool = False) -> None:
+                 reads_retired: bool = False,
+                 sender: Literal["python", "any"] | None = None) -> None:
         """`is_one_way`: the encoded values need not come back equal, and have all their fields.
         `is_registered`: the types are part of an app's schema, with their constant defaults.
         `is_strict`: decoding fails where it would drop a field or change a value.
         `narrows`: encoding keeps only what the hint's usual form holds, such as a base's fields.
-        `reads_retired`: decoding keeps retired fields."""
+        `reads_retired`: decoding keeps retired fields.
+        `sender`: the validators of a class may have run there already."""
         self.is_registered = is_registered
         self.reads_retired = reads_retired
         self.has_retired = False
         self._structs: dict[type, Record] = {}
         self._codecs: dict[type, Codec] = {}
-        self._validates = validates
+        self._validates = self._checks_marks = validates
+        self._sender = sender
         self._is_one_way = is_one_way
         self._has_exact_forms = has_exact_forms
         self._mark_unset = mark_unset
@@ -634,8 +616,19 @@ class Types:
 
     @lazy
     def receiving(self) -> "Types":
-        """Like `validating`, and an exact form rejects the fields that it would ignore."""
-        return Types(validates=True, is_message=True)
+        """Like `validating`, but a class's validators take effect once, and an exact form rejects
+        the fields that it would ignore."""
+        return Types(validates=True, is_message=True, sender="any")
+
+    @lazy
+    def receiving_from_app(self) -> "Types":
+        """The same for a message that an actor or run has sent."""
+        return Types(validates=True, is_message=True, sender="python")
+
+    @lazy
+    def receiving_signals(self) -> "Types":
+        """A signal's exact form may have the fields of a later version."""
+        return Types(validates=True, sender="any")
 
     @lazy
     def signals(self) -> "Types":
@@ -703,7 +696,7 @@ class Types:
         origin, arguments = get_origin(hint), get_args(hint)
         if origin is Annotated:
             return self._annotated(arguments[0], arguments[1:], place)
-        if origin in (typing.Union, types.UnionType):
+        if origin is typing.Union:
             others = [each for each in arguments if each not in (None, type(None))]
             if len(others) == 1:
                 return _optional(self.codec(others[0], place))
@@ -775,7 +768,7 @@ class Types:
                 return mark
         plain = self._exact(hint) if Exact in marks else self.codec(hint, place)
         constraints = [mark for mark in marks if mark not in (Retired, Exact)]
-        if not (constraints and self._validates):
+        if not (constraints and self._checks_marks):
             return plain
         parts = (hint, *constraints)
         constrained: Any = Annotated[parts]
@@ -786,21 +779,33 @@ class Types:
         if cls in self._codecs:
             return self._codecs[cls]
         record, construct = Record(), constructor_of(cls, self._validates)
+        if self._sender:
+            construct = validators.once(construct, constructor_of(cls, False),
+                                        self._sender == "python")
         check = _instance(cls, f"a {cls.__name__}")
         is_open = getattr(cls, "model_config", {}).get("extra") == "allow"
         is_model = issubclass(cls, pydantic.BaseModel)
-        check_unstored = None if self._is_one_way else _unstored.check_for(cls)
+        unstored = Unstored(cls, names_of_fields(cls))
 
         def encode(value: Any) -> dict[str, Any]:
             if (is_open if type(value) is cls else not self._narrows) and not self._is_one_way:
                 _check_nothing_is_lost(cls, check(value))
             encoded = record.encode_attributes(check(value))
-            if check_unstored:
-                check_unstored(value)
+            if not self._is_one_way and (type(value) is cls or not self._narrows):
+                unstored.check(value, lambda: decode(encoded))
+            if validators.is_sending.get() and validators.has_any(cls):
+                validators.check_unchanged(cls, encoded, lambda: receive(encoded))
             if is_model and not self._is_one_way:
                 if unset := encoded.keys() - value.__pydantic_fields_set__:
                     self._mark_unset(encoded, unset, record.schema)
             return encoded
+
+        def receive(encoded: dict[str, Any]) -> dict[str, Any]:
+            """The fields that a worker's validators would replace, encoded again."""
+            make = validators.once(constructor_of(cls, True), constructor_of(cls, False), False)
+            made = make(sent := record.decode(encoded))
+            return record.encode({name: getattr(made, name) for name, each in sent.items()
+                                  if not is_same(getattr(made, name), each)})
 
         def decode(encoded: dict[str, Any]) -> Any:
             if self._is_strict and (lost := encoded.keys() - {*record.schema, _unset.LISTED}):
@@ -818,6 +823,8 @@ class Types:
         codec = Codec({"struct": struct_name(cls)}, encode, decode)
         draft = copy.copy(self)
         draft._codecs, draft._structs = self._codecs | {cls: codec}, self.structs
+        if self._sender:  # Pydantic runs the validators in the hints of its own classes.
+            draft._checks_marks = not hasattr(cls, "__pydantic_validator__")
         try:
             draft._structs[cls] = record.define(draft, fields_of(cls))
         except DefinitionError as error:

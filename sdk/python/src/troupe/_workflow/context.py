@@ -6,10 +6,9 @@ from contextlib import AbstractContextManager
 from contextvars import ContextVar
 from datetime import datetime, timedelta
 from typing import (TYPE_CHECKING, Any, Concatenate, Generic, NoReturn, ParamSpec, Protocol,
-                    TypeVar, overload)
+                    TypeVar, Unpack, overload)
 
 from pydantic_core import to_json
-from typing_extensions import Unpack
 
 from .._definitions.context import Context, checked_key
 from .._definitions.workflows import RunStatus, WorkflowType
@@ -42,7 +41,7 @@ class Engine(Protocol):
     def signal(self, name: str, codec: Codec) -> Step[Any]: ...
     def race(self, steps: Sequence[Any]) -> Awaitable[Step[Any]]: ...
     def shielded(self) -> AbstractContextManager[None]: ...
-    def restart(self, given: dict[str, Any]) -> NoReturn: ...
+    def restart(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NoReturn: ...
 
 
 class Steps:
@@ -204,8 +203,8 @@ class Workflow(Steps):
 
     def child(self, workflow: WorkflowType[P, R], key: str, /,
               *args: P.args, **kwargs: P.kwargs) -> Step[R]:
-        """Starts a run of a workflow of this app, under a key that must be free. A strict run
-        owns its child: if it is undone, so is the child, even after completing."""
+        """Starts a run of a workflow of this app, under a key that must be free. If this run
+        is undone, the child runs its own undo steps, even after it has completed."""
         checked_workflow(self._engine.workflow._app, workflow)
         command = Command("child", workflow.name, workflow.name, checked_key(key),
                           workflow._start, args, kwargs, workflow._result)
@@ -227,6 +226,7 @@ class Workflow(Steps):
 
     async def race(self, /, *steps: Step[Any], **named: Step[Any]) -> Any:
         """Waits for the step that finishes first. The others continue, and consume no signal.
+        Those that no later wait receives are stopped and undone when the function ends.
 
             name, value = await w.race(approved=w.signal(Approve), late=w.sleep(day))
 
@@ -246,7 +246,7 @@ class Workflow(Steps):
 
     def restart(self, *args: Any, **kwargs: Any) -> NoReturn:
         """Continues from the start of the function, with this input and an empty journal."""
-        self._engine.restart(self._engine.workflow._input(args, kwargs))
+        self._engine.restart(args, kwargs)
 
 
 current: ContextVar[Workflow | None] = ContextVar("troupe.workflow", default=None)

@@ -3,9 +3,7 @@
 import abc
 from collections.abc import Callable, Generator
 from datetime import timedelta
-from typing import Any, Concatenate, Generic, ParamSpec, TypeVar, overload
-
-from typing_extensions import NamedTuple, Self, Unpack
+from typing import Any, Concatenate, Generic, NamedTuple, ParamSpec, Self, TypeVar, Unpack, overload
 
 from .._definitions.actors import Catalog, Handler, target_of
 from .._definitions.context import Context, checked_key
@@ -32,6 +30,7 @@ class Command(NamedTuple):
     args: tuple[Any, ...]
     kwargs: dict[str, Any]
     result: Codec
+    signal: object = None  # The object of which `kwargs` are the fields.
 
     @staticmethod
     def of(kind: str, app: Catalog, actor: Any, key: str, method: Any, /,
@@ -56,7 +55,7 @@ class Command(NamedTuple):
             kwargs = {field: getattr(message, field) for field in encoded}
         result = JSON._replace(decode=workflow._decode_status) if name == "status" else VOID
         return Command(kind, name, workflow.name, checked_key(key), workflow._runs.handlers[name],
-                       args, kwargs, result)
+                       args, kwargs, result, None if isinstance(message, str) else message)
 
     @property
     def is_read(self) -> bool:
@@ -88,7 +87,8 @@ class Step(abc.ABC, Generic[T]):
 
     @abc.abstractmethod
     async def within(self, timeout: timedelta) -> T:
-        """Waits for the result, or raises StepTimeout."""
+        """Waits for the result, or raises StepTimeout. The step then continues, but is stopped and
+        undone when the function ends, unless a later wait receives it."""
 
     @overload
     def undo(self, actor: type[A], key: str, handler: Callable[Concatenate[A, Context, P], object],
@@ -99,8 +99,9 @@ class Step(abc.ABC, Generic[T]):
              *args: P.args, **kwargs: P.kwargs) -> Self: ...
 
     def undo(self, action: Any, /, *args: Any, **kwargs: Any) -> Self:
-        """Registers a step that undoes this one if the run fails or is cancelled, unless this one
-        has failed. It takes the arguments of `w.call`, or those of `w.step` after the name.
+        """Registers a step that undoes this one if the run fails, is cancelled or gives up on it,
+        unless it took no effect. It takes the arguments of `w.call`, or those of `w.step` after the
+        name. A child undoes itself, so its step takes none.
 
             room = await w.step("reserve", hotels.reserve, guest).undo(hotels.release, guest)
         """

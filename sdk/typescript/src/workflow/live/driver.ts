@@ -15,10 +15,19 @@ export interface Job {
   next(): boolean;
 }
 
-/** A step, as `Promise.race` and `Promise.any` see it. */
+/** A step, as `Promise.race`, `any`, `all` and `allSettled` see it. */
 export abstract class Contender {
-  /** Adds to `stops` how to stop waiting. */
-  abstract contend(stops: (() => void)[]): Promise<unknown>;
+  /** The function has received its value. */
+  isRead = false;
+  abstract contend(group: Group): Promise<unknown>;
+}
+
+/** The waits of one combinator. */
+export interface Group {
+  /** Each ends one of them. */
+  readonly stops: (() => void)[];
+  /** The steps whose values it has got. Those that it passes on are received. */
+  readonly arrived: Contender[];
 }
 
 /** After this long, the event loop and the next job get their turn. */
@@ -35,32 +44,60 @@ const hook = createHook({
 });
 
 type Combinator = (this: PromiseConstructor, values: Iterable<unknown>) => Promise<unknown>;
-const combinators = Promise as unknown as Record<"race" | "any", Combinator>;
-let native = { race: combinators.race, any: combinators.any };
+type Combinators = Record<"race" | "any" | "all" | "allSettled", Combinator>;
+const combinators = Promise as unknown as Combinators;
+const copyOf = ({ race, any, all, allSettled }: Combinators): Combinators =>
+  ({ race, any, all, allSettled });
+let native = copyOf(combinators);
 
 /** The language tells a loser nothing, so a signal that has lost would still be taken. */
 function stoppingLosers(name: "race" | "any"): Combinator {
   return function (values) {
-    const stops: (() => void)[] = [];
+    const group: Group = { stops: [], arrived: [] };
     function* contenders(): Iterable<unknown> {
       const all = [...values];
       const races = all.some((value) => value instanceof Promise) && driver.current?.races;
       for (const value of all) {
-        if (!(value instanceof Contender)) yield races ? races.enter(value, stops) : value;
+        if (!(value instanceof Contender)) yield races ? races.enter(value, group.stops) : value;
         // As late as the others.
-        else yield races ? value.contend(stops).then() : value.contend(stops);
+        else yield races ? value.contend(group).then() : value.contend(group);
       }
     }
     const winner = native[name].call(this, contenders());
-    return stops.length > 0 ? winner.finally(() => stops.forEach((stop) => stop())) : winner;
+    return group.stops.length + group.arrived.length === 0 ? winner : winner.finally(() => {
+      for (const stop of group.stops) stop();
+      if (group.arrived[0]) group.arrived[0].isRead = true;
+    });
   };
 }
 
-const replacements = { race: stoppingLosers("race"), any: stoppingLosers("any") };
+/** The function receives the values of all its steps, or of none. */
+function joining(name: "all" | "allSettled"): Combinator {
+  return function (values) {
+    if (!driver.current?.hasRules8) return native[name].call(this, values);
+    const { races } = driver.current;
+    const group: Group = { stops: [], arrived: [] };
+    function* members(): Iterable<unknown> {
+      for (const value of values) yield value instanceof Contender ? value.contend(group) : value;
+    }
+    const joined = native[name].call(this, members());
+    if (group.stops.length + group.arrived.length === 0) return joined;
+    return races.thenIfReceived(joined, () => {
+      for (const step of group.arrived) step.isRead = true;
+    }, () => {
+      for (const stop of group.stops) stop();
+    });
+  };
+}
+
+const replacements: Combinators = {
+  race: stoppingLosers("race"), any: stoppingLosers("any"),
+  all: joining("all"), allSettled: joining("allSettled"),
+};
 
 /** Only slices see these changes. */
 function observe(isOn: boolean): void {
-  if (isOn) native = { race: combinators.race, any: combinators.any };
+  if (isOn) native = copyOf(combinators);
   Object.assign(combinators, isOn ? replacements : native);
   if (isOn) hook.enable();
   else hook.disable();
@@ -69,7 +106,7 @@ function observe(isOn: boolean): void {
 /** There is one, because all workers of a process share its queue of promise callbacks. */
 class Driver {
   /** What may run in this slice. */
-  current: { readonly races: Races } | undefined;
+  current: { readonly races: Races; readonly hasRules8: boolean } | undefined;
   /** With the function that learns which turn is running. */
   readonly #jobs = new Map<Job, (turnId: string) => void>();
   /** No job sees what another has put into an AsyncLocalStorage. */
@@ -78,6 +115,7 @@ class Driver {
   #job: Job | undefined;
   #blame: ((turnId: string) => void) | undefined;
   #deadline = 0;
+  #isPausing = false;
 
   get isIdle(): boolean {
     return !this.#isStarted;
@@ -90,8 +128,14 @@ class Driver {
     this.#root.runInAsyncScope(() => queueMicrotask(() => process.nextTick(this.#open)));
   }
 
+  /** The event loop gets a turn after this slice, before which Node.js reports its rejections. */
+  pause(): void {
+    this.#isPausing = true;
+  }
+
   readonly #open = (): void => {
     observe(true);
+    this.#isPausing = false;
     this.#deadline = performance.now() + BUSY_MS_MAX;
     this.#proceed();
   };
@@ -101,7 +145,7 @@ class Driver {
 
   readonly #proceed = (): void => {
     this.current = undefined;
-    while (this.#job?.isSimulated || performance.now() < this.#deadline) {
+    while (!this.#isPausing && (this.#job?.isSimulated || performance.now() < this.#deadline)) {
       if (!this.#job) {
         const [first] = this.#jobs;
         if (!first) break;

@@ -19,33 +19,41 @@
 // so repeats in a replay. A wait without a result never settles, so dropping an execution runs no
 // `catch` or `finally`. When the function has ended, undoing.ts takes its undo and cleanup steps.
 //
-// An execution with a `finder` is a *replica*, which only replays. Simulations use it.
+// A journal keeps the rules with which it began. A new one has *rules 8*, once the cluster is at
+// that feature level. The conditions on `hasRules8`, `isStrict` and `stops` serve the others.
+//
+// An execution with a `finder` is a *replica*, which only replays. Simulations use it, as does
+// unseen.ts.
 
 import { AsyncResource } from "node:async_hooks";
 import type { Actor } from "../../actor.js";
 import {
-  Cancelled, InvalidValue, Reject, RunCancelled, StepFailed, StepUncertain,
+  Interrupted, InvalidValue, Reject, RunCancelled, StepFailed, StepTimeout, StepUncertain,
 } from "../../errors.js";
 import type { Codec } from "../../values/codec.js";
 import { parseJson, shorten } from "../../values/json.js";
 import type { Logger } from "../../worker/context.js";
 import { describe, detailsOf, locationIn, splitDetails } from "../../worker/location.js";
 import { origin, type RunScope } from "../../worker/rejections.js";
-import { DEADLINE, divergence, never, randomOf, resultCodec, type WorkflowCode } from "../code.js";
+import {
+  DEADLINE, divergence, never, randomOf, resultCodec, timeoutOf, type WorkflowCode,
+} from "../code.js";
 import { watchHandlers } from "./awaiters.js";
 import { LiveContext } from "./context.js";
-import { driver } from "./driver.js";
+import { driver, type Group } from "./driver.js";
+import { EarlierUndoing } from "./earlier-undoing.js";
 import {
-  describeRequest, type Delivery, type Journal, type Notice, type Place,
+  describeRequest, type Delivery, type Journal, type Notice, type Place, type Verdict,
 } from "./journal.js";
 import { planMessage, planSleep, planStep, type EffectOptions } from "./plans.js";
 import { Races } from "./races.js";
-import { errorOf } from "./rejection.js";
+import { errorOf, mismatchOf } from "./rejection.js";
 import { Failures, hasReached, type Repair } from "./repairs.js";
 import { currentScope } from "./scope.js";
-import { SignalTakers } from "./signal-takers.js";
+import { canTrace, SignalTakers } from "./signal-takers.js";
 import { LiveStep, type Effect, type Plan } from "./step.js";
 import { cancelledEnding, Undoing } from "./undoing.js";
+import { rehearse, Unseen, type Omission } from "./unseen.js";
 import { Waits, type Candidate } from "./waits.js";
 
 export interface Ending {
@@ -82,6 +90,9 @@ export type Finder = (effect: Effect, isUndo: boolean) => void;
 /** A function that ignores this many RunCancelled is not woken again. */
 const CANCELLATIONS_MAX = 100;
 
+const STOPPED_IN_SHIELD = "a shield waits for a step that began outside it, and the cancellation " +
+  "has stopped that step; start it inside the shield";
+
 /** The errors that waits have thrown, with their steps. */
 const sources = new WeakMap<object, LiveStep>();
 
@@ -95,8 +106,10 @@ function causeOf(error: unknown): unknown {
 function failsRun(error: unknown): error is Error {
   const step = sources.get(error as object);
   if (!step) return error instanceof Reject || error instanceof RunCancelled;
-  if (error instanceof StepUncertain) return step.kind === "effect" && step.undoSteps > 0;
-  const { run, steps } = step.execution;
+  const { run, steps, hasRules8 } = step.execution;
+  if (error instanceof StepUncertain) {
+    return !hasRules8 && step.kind === "effect" && step.undoSteps > 0;
+  }
   // `resume` repeats a call whose handler threw, but only until the next step starts.
   const isRepairable = run.journal.stops && steps.length === step.stepsAtDelivery;
   return !(step.entry?.outcome?.threw && isRepairable);
@@ -123,13 +136,22 @@ export class Execution {
   actions = 0;
   /** The actions that may still need an attempt, by their index. */
   readonly openEffects = new Map<number, Effect>();
-  readonly races = new Races(() => this.steps.length);
+  /** The cancellation has kept a step from starting that would have done something. */
+  hasRefusedStep = false;
+  /** How many random numbers it had drawn after each delivery that has led to one. */
+  readonly randomsAfter = new Map<number, number>();
+  readonly unseen = new Unseen();
+  readonly races = new Races(() => this.steps.length, (loser, error) => {
+    this.unseen.noteError(error, loser.promise);
+    if (this.#cause instanceof LiveStep) this.unseen.noteLateResult(this.#cause, loser);
+  });
   readonly #finder: Finder | undefined;
+  readonly #omission: Omission | undefined;
   readonly #waits = new Waits();
   readonly #takers = new SignalTakers(this.races, this.#waits, (what, isLikely) => {
     if (this.#isLogging) this.suspect(what, isLikely);
   });
-  readonly #undoing = new Undoing(this);
+  readonly #undoing: Undoing;
   readonly #failures = new Failures(this.steps);
   readonly #scope: RunScope;
   readonly #recordedSteps: number;
@@ -139,13 +161,15 @@ export class Execution {
   readonly #uncaught = new Map<Promise<unknown>, string>();
   /** The steps whose outcomes are delivered before any RunCancelled. */
   readonly #inFlight = new Set<LiveStep>();
+  /** The shields that have not ended, each with the position at which it began. */
+  readonly #shields = new Set<{ position: number; hasStep: boolean }>();
   /** The index of the next delivery in the journal. */
   #position = 0;
   /** That of the last delivery. */
   #timeMs: number;
   /** Since the last step or delivery. */
   #timeReads = 0;
-  /** A `resume` has brought a cancellation. */
+  /** Without rules 8: a `resume` has brought a cancellation. */
   #mustUndo = false;
   #hasBegun = false;
   /** None of the function's branches runs any more. */
@@ -154,9 +178,18 @@ export class Execution {
   #hasFailed = false;
   #isLogging = false;
   #isStopping = false;
-  /** Its last step is shielded. */
+  /** After the function's end, until it is known what it has received. */
+  #decision: Generator<void, void> | undefined;
+  /** What has begun this slice. */
+  #cause: LiveStep["cause"];
+  #isBehindJournal = false;
+  /** It has called `restart` outside a shield. */
+  #isRestartExposed = false;
+  /** The step whose waits were last examined. */
+  #examined: LiveStep | undefined;
+  /** Its last step, apart from deadlines, is shielded. */
   #isInShield = false;
-  /** The cancellation has refused a step, or cut short a child. */
+  /** Without rules 8: the cancellation has refused a step, or cut short a child. */
   #hasLostWork = false;
   #hasSkipped = false;
   #cancellations = 0;
@@ -166,8 +199,10 @@ export class Execution {
   /** Has the stack of the last timer or I/O that the function has started. */
   #resource: Error | undefined;
 
-  constructor(readonly run: RunView, finder?: Finder) {
+  constructor(readonly run: RunView, finder?: Finder, omission?: Omission) {
     this.#finder = finder;
+    this.#omission = omission;
+    this.#undoing = this.hasRules8 ? new Undoing(this) : new EarlierUndoing(this);
     this.#timeMs = run.journal.startedMs;
     this.#recordedSteps = run.journal.steps.length;
     this.#scope = {
@@ -175,6 +210,10 @@ export class Execution {
       rejected: (reason, promise) => this.#noteRejection(reason, promise),
       noteResource: () => void (this.#resource = new Error()),
     };
+  }
+
+  get hasRules8(): boolean {
+    return this.run.journal.hasRules8;
   }
 
   /** How often it has thrown RunCancelled. */
@@ -194,19 +233,16 @@ export class Execution {
   /** For its `end`. */
   get repair(): Repair {
     const { repair = { steps: [] } } = this.ending ?? {};
-    const canUndo = this.run.journal.stops || repair.can_undo === true;
+    // Another branch's step may hide the shield from the engine.
+    const canUndo = this.ending?.text !== STOPPED_IN_SHIELD &&
+      (this.run.journal.stops || repair.can_undo === true);
     return { ...repair, can_undo: canUndo && !this.#undoing.hasBegun };
   }
 
   /** The members of its `end` or `restart`, each after a comma. */
   get outcomeMembers(): string {
-    const { isStrict } = this.run.journal;
     const kind = this.ending?.kind;
-    if (kind === "stuck") return "";
-    const hasUndo = isStrict && kind !== "failed" && this.#undoing.hasOwnUndoSteps;
-    const members = hasUndo ? ',"has_undo":true' : "";
-    if (kind !== "restart" && this.#undoing.hasLeftWork) return `${members},"left_work":true`;
-    return this.#undoing.hasUndone ? ',"undone":true' : members;
+    return kind === "stuck" ? "" : this.#undoing.membersOf(kind);
   }
 
   /** Of the next action that the function passes. */
@@ -231,13 +267,31 @@ export class Execution {
     return this.ending !== undefined && this.steps.length < this.#recordedSteps;
   }
 
+  /** The function waits for something that the journal does not give it at this point. */
+  get hasStalled(): boolean {
+    return !this.#isOver || this.#isBehindJournal;
+  }
+
+  /** No earlier owner has gone beyond this point. */
+  get #mayDecide(): boolean {
+    return !this.run.journal.hasEnded && !this.#finder && this.steps.length >= this.#recordedSteps;
+  }
+
+  /** A RunCancelled in a shield would be its first, and could undo the run after a shipment. */
+  get #mustStickInShield(): boolean {
+    return this.hasRules8 && this.#cancellations === 0 && !this.run.journal.undoneAt &&
+      (this.#isInShield || [...this.#shields].some(({ hasStep }) => hasStep));
+  }
+
   /** Begins the next slice, or returns false if the execution must wait. */
   next(): boolean {
     if (!this.#hasBegun) return this.#begin();
     this.#abandonLosers();
     while (!this.ending) {
       if (this.#throwCancellations()) return true;
-      if (this.#waits.all.size === 0) this.#undoInstead();
+      if (!this.#failAgain() && this.#waits.all.size === 0) this.#undoInstead();
+      if (this.#decision?.next().done === false) return true;
+      if (this.ending) break;
       const ending = this.#isOver && this.#inFlight.size === 0 && this.#undoing.proceed();
       this.ending ??= ending || undefined;
       if (this.ending) break;
@@ -250,8 +304,12 @@ export class Execution {
     }
     if (this.hasDiverged && this.ending?.kind !== "stuck") this.#stickBehindJournal();
     const hasEnded = this.ending && this.ending.kind !== "stuck";
-    if (hasEnded && !this.#finder) this.#undoing.reportWithdrawn();
+    if (hasEnded && !this.#finder) this.#undoing.report();
     return false;
+  }
+
+  replicaWithout(omission: Omission): Execution {
+    return new Execution(this.run, () => undefined, omission);
   }
 
   /** For a step that has got its result. */
@@ -293,9 +351,25 @@ export class Execution {
     const { journal } = this.run;
     // A child may take long to undo itself.
     if (journal.isStrict && steps.some(({ kind, entry }) => kind === "child" && !entry?.outcome)) {
-      this.stopWaitingForPermits();
+      this.stopEffects();
     }
-    if (steps.length > 0 && !this.#finder) journal.beginUndoing(error, [...children]);
+    if (steps.length === 0 || this.#finder) return;
+    if (this.hasRules8 && this.#hasFailed && this.#mayDecide && !journal.undoneAt) {
+      const place = { deliveries: this.#position, steps: this.steps.length, timeReads: 0 };
+      journal.fix({ undoneAt: { ...place, error: shorten(error) } });
+    }
+    journal.beginUndoing(error, [...children]);
+  }
+
+  /** For the steps that a function has given up when it returns or restarts. */
+  stopGivenUp(steps: readonly LiveStep[]): void {
+    for (const step of steps) {
+      this.watch(step);
+      this.giveUp(step);
+    }
+    const children = steps.flatMap(({ kind, entry }) =>
+      (kind === "child" && entry && (!entry.outcome || entry.outcome.held) ? entry.number : []));
+    if (!this.#finder) this.run.journal.giveUp(children);
   }
 
   /** For a child that has undone itself. An earlier SDK may have recorded its undo step. */
@@ -311,8 +385,7 @@ export class Execution {
   /** Recorded cleanup steps must repeat, so the journal says after which one undoing began. */
   isCancelledByNow(): boolean {
     const { journal } = this.run;
-    const isOpen = !journal.hasEnded && !this.#finder && this.steps.length >= this.#recordedSteps;
-    if (isOpen && journal.isCancelRequested && journal.undoneFrom === undefined) {
+    if (this.#mayDecide && journal.isCancelRequested && journal.undoneFrom === undefined) {
       journal.fix({ undoneFrom: this.steps.length });
     }
     return journal.undoneFrom === this.steps.length;
@@ -327,7 +400,7 @@ export class Execution {
   }
 
   /** No forward step may begin once undoing has. In a strict run, none gets a retry either. */
-  stopWaitingForPermits(): void {
+  stopEffects(): void {
     for (const step of this.steps) {
       if (this.run.journal.isStrict && this.mayAttempt(step)) this.giveUp(step);
       if (!step.entry?.isLimited || !this.mayAttempt(step)) continue;
@@ -355,6 +428,7 @@ export class Execution {
   }
 
   random(): number {
+    this.randomsAfter.set(this.#position, this.#randoms + 1);
     return randomOf(this.run.seed, this.#randoms++);
   }
 
@@ -385,15 +459,17 @@ export class Execution {
     if (mayAct && plan.effect) this.#noteAction(plan.effect, false);
     if (mayAct) this.#passResumePoints();
     const isDeadline = plan.request.do === "sleep" && plan.request.name === DEADLINE;
-    if (mayAct && (isShielded || !this.#isStopping)) {
+    if (mayAct && (isShielded || !this.#isStopping) && !this.#failAgain()) {
       const step = this.record(plan, isShielded);
       if (!isDeadline) this.#isInShield = isShielded;
+      if (!isDeadline) currentScope()?.noteStep?.();
       if (step.kind === "child" && step.entry && this.run.journal.isStrict) this.#undoing.own(step);
       if (!this.#finder && !isDeadline) this.run.code.probe?.noteStart(step);
       return step;
     }
     const step = new LiveStep(this, plan, isShielded);
     step.isCancelled = mayAct;
+    this.hasRefusedStep ||= mayAct && !step.isPassive;
     this.#hasLostWork ||= mayAct && !isDeadline;
     if (mayAct && this.#cancellations > 0) this.#reportSkipped(step);
     return step;
@@ -422,60 +498,120 @@ export class Execution {
     const step = new LiveStep(this, plan, isShielded, entry);
     this.#failures.noteStep(this.#position);
     this.#timeReads = 0;
+    step.cause = this.#cause;
     this.steps.push(step);
+    this.#skipOmittedSteps();
     if (effect && this.mayAttempt(step)) this.run.review(step);
     else this.#forgetAction(effect);
     return step;
   }
 
+  /** They keep their numbers. As shielded steps, they hold up no cancellation. */
+  #skipOmittedSteps(): void {
+    for (let plan; (plan = this.#omission?.steps.get(this.steps.length + 1));) {
+      this.steps.push(new LiveStep(this, plan, true, this.run.journal.steps[this.steps.length]));
+    }
+  }
+
   /** `options` are those of `undoOptions`. */
-  addUndo(
-    step: LiveStep, kind: "undo" | "cleanup", [first, ...rest]: unknown[], options: EffectOptions,
-  ): void {
-    if (step.isPassive) throw new TypeError(`${step.label} has nothing to undo`);
-    const name = `${kind} ${step.plan.effect?.name ?? step.plan.request.name}`;
-    const plan = typeof first !== "function" && typeof rest[0] === "string"
-      ? planMessage(this.run.code, "call", first as Actor, rest[0], String(rest[1]), rest[2])
-      : planStep(name, first, rest, options, this.nextPlace, () => "null");
+  addUndo(step: LiveStep, kind: "undo" | "cleanup", args: unknown[], options: EffectOptions): void {
+    let plan: Plan;
+    try {
+      plan = this.#planUndo(step, kind, args, options);
+    } catch (error) {
+      if (!this.hasRules8) throw error;
+      // A function that caught this would go on with a step that nothing undoes.
+      if (this.#mayAct() && !this.#undoInstead()) {
+        this.stick(describe(error, this.run.code.location));
+      }
+      return;
+    }
     if (!this.#mayAct()) return;
     if (plan.effect) this.#noteAction(plan.effect, true);
     if (step.entry) this.#undoing.add(step, plan, kind === "cleanup");
   }
 
-  /** With `stops`, adds to them how to stop waiting. */
-  resultOf(step: LiveStep, stops?: (() => void)[]): Promise<unknown> {
-    return this.#wait([step], (_, ended) => this.#read(ended), { stops });
+  #planUndo(
+    step: LiveStep, kind: "undo" | "cleanup", [first, ...rest]: unknown[], options: EffectOptions,
+  ): Plan {
+    if (step.isPassive) throw new TypeError(`${step.label} has nothing to undo`);
+    if (this.hasRules8 && step.kind === "child" && kind === "undo" && step.entry) {
+      throw new TypeError("a child undoes itself; move this undo step into the child");
+    }
+    const name = `${kind} ${step.plan.effect?.name ?? step.plan.request.name}`;
+    return typeof first !== "function" && typeof rest[0] === "string"
+      ? planMessage(this.run.code, "call", first as Actor, rest[0], String(rest[1]), rest[2])
+      : planStep(name, first, rest, options, this.nextPlace, () => "null");
+  }
+
+  resultOf(step: LiveStep): Promise<unknown> {
+    return this.#wait([step], (_, ended) => this.#read(ended));
+  }
+
+  /** Like `resultOf`, but under rules 8 the caller decides whether the value is received. */
+  memberOf(step: LiveStep, { stops, arrived }: Group): Promise<unknown> {
+    const read = (_: number, ended: LiveStep): unknown => {
+      const value = this.#read(ended, !this.hasRules8);
+      if (this.hasRules8) arrived.push(ended);
+      return value;
+    };
+    return this.#wait([step], read, { stops });
+  }
+
+  /** Like `resultOf`, but it counts neither as a wait nor as receiving the value. */
+  observe(step: LiveStep): Promise<unknown> {
+    const { isAwaited } = step;
+    const result =
+      this.#wait([step], (_, ended) => this.#read(ended, false), { isShielded: false });
+    step.isAwaited = isAwaited || step.hasThrown;
+    return result;
   }
 
   race(steps: readonly LiveStep[]): Promise<number> {
-    return this.#wait(steps, (index) => index, { isRace: true });
+    return this.#wait(steps, (index, winner) => ((winner.hasWon = true), index), { isRace: true });
   }
 
   within(step: LiveStep, ms: number): Promise<unknown> {
-    const deadline = this.start(planSleep(ms, DEADLINE));
+    // A cancellation that does not reach the step must not end the wait through its deadline.
+    const isShielded = currentScope()?.isShielded || (this.hasRules8 && step.isShielded);
+    const deadline = this.start(planSleep(ms, DEADLINE), isShielded);
     const read = (index: number, ended: LiveStep): unknown => {
-      if (index > 0) return undefined;
+      if (index > 0) throw timeoutOf(step.label, ms);
       return ended.kind === "effect" ? this.#read(ended) ?? null : this.#read(ended);
     };
     return this.#wait([step, deadline], read).finally(() => this.#abandon(deadline));
   }
 
-  shielded(scope: () => unknown): unknown {
+  async shielded(scope: () => unknown): Promise<unknown> {
     if (typeof scope !== "function") throw new TypeError("w.shielded needs a function");
     if (!this.#mayAct()) return never();
-    return origin.run({ ...this.#scope, isShielded: true }, scope);
+    const shield = { position: this.#position, hasStep: false };
+    const outer = currentScope();
+    const noteStep = (): void => {
+      if (!shield.hasStep) outer?.noteStep?.();
+      shield.hasStep = true;
+    };
+    this.#shields.add(shield);
+    try {
+      return await origin.run({ ...this.#scope, isShielded: true, noteStep }, scope);
+    } finally {
+      this.#shields.delete(shield);
+    }
   }
 
   restart(input: string): void {
     if (!this.#mayAct()) return;
     this.#passResumePoints();
-    if (this.#isStopping && !currentScope()?.isShielded) this.throwCancelled();
-    else this.#finish({ kind: "restart", text: input });
+    const isExposed = !currentScope()?.isShielded;
+    if (this.#isStopping && isExposed) return this.throwCancelled();
+    this.#isRestartExposed = isExposed;
+    if (!isExposed) this.#shields.clear(); // Its promise never settles, but the shield has ended.
+    this.#finish({ kind: "restart", text: input });
   }
 
   /** Returns only if it has stopped the function instead. */
   throwCancelled(): void {
-    if (this.#countCancellation()) throw new RunCancelled();
+    if (this.#countCancellation()) throw this.unseen.newCancellation();
   }
 
   /** The decoded result of a delivered step. If the type no longer reads it, the run is stuck. */
@@ -485,11 +621,13 @@ export class Execution {
       if (unreadable) throw new InvalidValue(unreadable);
       return step.plan.decode(text, step.entry?.isHashed ?? false);
     } catch (error) {
-      if (this.#undoInstead()) return never();
-      this.stick(`the result of ${step.label} cannot be read: ` +
-        describe(error, this.run.code.location));
-      return never();
+      return this.#stickAtResult(step, describe(error, this.run.code.location));
     }
+  }
+
+  #stickAtResult({ label }: LiveStep, why: string): Promise<never> {
+    if (!this.#undoInstead()) this.stick(`the result of ${label} cannot be read: ${why}`);
+    return never();
   }
 
   #noteAction(effect: Effect, isUndo: boolean): void {
@@ -512,8 +650,7 @@ export class Execution {
     const { isFresh } = journal;
     this.#hasBegun = true;
     this.#isLogging = !this.#finder && (isFresh || this.#isLastAfterResume());
-    const cancellation = journal.isStrict ? "strict" : code.cancellation; // Its parent may own it.
-    if (isFresh && cancellation && cancellation !== "interrupt") journal.fix({ cancellation });
+    if (isFresh) journal.fix({ cancellation: "strict" });
     let input: unknown;
     try {
       if (journal.input.unreadable) throw new Error(journal.input.unreadable);
@@ -529,6 +666,7 @@ export class Execution {
       return false;
     }
     if (!this.#finder) journal.recordResume();
+    this.#skipOmittedSteps();
     driver.current = this;
     // No run sees what another has put into an AsyncLocalStorage with `enterWith`.
     new AsyncResource("troupe")
@@ -562,6 +700,10 @@ export class Execution {
       const { journal } = this.run;
       const timeReads = this.#timeReads;
       if (timeReads > 0 && !this.#finder) journal.fix({ timeReads });
+      if (error instanceof StepTimeout) {
+        return this.stick(`${error.message}, and nothing has caught that StepTimeout; to undo ` +
+          `the run, catch it and throw a Reject (${this.run.code.location})`, repair);
+      }
       if (!isFromStep(error)) return this.#stickAtBug(error, repair);
       const [, details] = splitDetails(sources.get(error)?.entry?.outcome?.text);
       this.stick(error.message + details, repair);
@@ -579,17 +721,30 @@ export class Execution {
   #passResumePoints(): void {
     for (const point of this.run.journal.resumePoints) {
       if (!this.#hasReached(point)) return;
-      this.#mustUndo ||= point.undoes || (point.stops && !this.#isStopping);
+      this.#mustUndo ||= !this.hasRules8 && (point.undoes || (point.stops && !this.#isStopping));
       if (point.stops) this.#stop();
     }
   }
 
   /** For a function that cannot go on. Returns false unless it was cancelled while it was stuck. */
   #undoInstead(): boolean {
-    const undoes = !this.#isOver &&
-      this.run.journal.resumePoints.some((point) => point.undoes && this.#hasReached(point));
+    const undoes = !this.#isOver && this.#isUndoneIfStuck();
     if (undoes) this.#finish(cancelledEnding());
     return undoes;
+  }
+
+  /** Changed code must not go on where undoing has begun. Returns whether it has stopped that. */
+  #failAgain(): boolean {
+    const { undoneAt } = this.run.journal;
+    if (this.#isOver || !undoneAt || !this.#hasReached(undoneAt)) return false;
+    this.#finish({ kind: "failed", text: undoneAt.error });
+    return true;
+  }
+
+  /** Under rules 8, only until a step starts, which is in a shield and may move money. */
+  #isUndoneIfStuck(): boolean {
+    return this.run.journal.resumePoints.some((point) => point.undoes && this.#hasReached(point) &&
+      (!this.hasRules8 || point.steps === this.steps.length));
   }
 
   #stickAtBug(error: unknown, repair: Repair): void {
@@ -623,29 +778,72 @@ export class Execution {
   }
 
   #finish(ending: Ending): void {
+    if (this.#omission) {
+      this.ending = ending;
+      this.#isOver = true;
+      return;
+    }
+    if (ending.kind !== "failed" && this.#failAgain()) return;
     this.#passResumePoints();
+    const { hasRules8, isStrict } = this.run.journal;
     // Only under the rule "stop" may a function answer its cancellation with a result.
-    const isCut = this.#cancellations > 0 ? this.run.journal.isStrict : this.#mustUndo;
+    const isCut = this.#cancellations > 0 && !hasRules8 ? isStrict : this.#mustUndo;
     if (isCut && ending.kind === "completed") return this.#finish(cancelledEnding());
     const [uncaught] = this.#uncaught.values();
     // A failure or cancellation may have kept the function from its `catch`.
     this.#hasFailed = ending.kind === "failed";
-    if (uncaught && !this.#hasFailed) return this.stick(uncaught);
+    if (uncaught && !this.#hasFailed) {
+      return hasRules8 && this.#undoInstead() ? undefined : this.stick(uncaught);
+    }
     this.#takers.noteEnd();
     this.#isOver = true;
     for (const wait of this.#waits.all) this.#waits.remove(wait);
+    // Undoing waits for what it must. The engine reports a failure that is never delivered.
+    if (hasRules8) this.#inFlight.clear();
+    if (hasRules8 && (!this.#hasFailed || this.#cancellations > 0)) {
+      this.#decision = this.#decide(ending);
+      if (this.#cancellations > 0 && !this.#hasFailed) driver.pause();
+      return;
+    }
     const mustUndo = ending.kind === "failed" ||
       (ending.kind === "completed" && this.#cancellations > 0);
     if (mustUndo) this.#undoing.undo(ending);
     else this.#undoing.cleanUp(ending, this.#isExposed());
   }
 
-  /**
-   * Whether a cancellation undoes the function, which has returned or restarted. See "The end of a
-   * cancelled run" in docs/specification/workflows.md.
-   */
+  /** Runtimes differ in what they show of a branch, so the journal has the verdict. */
+  *#decide(ending: Ending): Generator<void, void> {
+    const { journal } = this.run;
+    const after = this.steps.length;
+    const isOpen = journal.verdict?.after !== after && this.#mayDecide;
+    if (isOpen && (yield* this.#wasCancelledInShield())) return this.stick(STOPPED_IN_SHIELD);
+    if (this.#hasFailed) return this.#undoing.undo(ending);
+    if (isOpen && (this.#cancellations > 0 || this.unseen.hasLateResults)) {
+      journal.fix({ verdict: yield* this.unseen.judge(this, ending) });
+    }
+    const { isCancelled, givenUp = [], kept = [] }: Verdict = journal.verdict?.after === after
+      ? journal.verdict : { after, isCancelled: this.#cancellations > 0 };
+    if (isCancelled) return this.#undoing.undo(cancelledEnding());
+    for (const number of givenUp) (this.steps[number - 1] as LiveStep).isUnseen = true;
+    this.#undoing.kept = kept.map((number) => this.steps[number - 1] as LiveStep);
+    this.#undoing.cleanUp(ending, this.#isExposed());
+  }
+
+  /** Whether a shield has ended only because a RunCancelled has reached it, as in a promise. */
+  *#wasCancelledInShield(): Generator<void, boolean> {
+    if (this.#cancellations === 0 || !this.steps.some((step) => step.isShielded)) return false;
+    const replica = yield* rehearse(this);
+    const open = new Set([...this.#shields].map(({ position }) => position));
+    return replica.hasStalled && replica.#mustStickInShield &&
+      [...replica.#shields].some(({ position }) => !open.has(position));
+  }
+
+  /** Whether a cancellation undoes the function, which has returned or restarted. */
   #isExposed(): boolean {
-    const { stops, isStrict, isUndoRequested, undoneFrom } = this.run.journal;
+    const { stops, isStrict, isUndoRequested, isUndoDemanded, undoneFrom } = this.run.journal;
+    if (!(this.#undoing instanceof EarlierUndoing)) {
+      return isUndoDemanded || undoneFrom !== undefined || this.#isRestartExposed;
+    }
     // In a replay, a child that was pending at this point may have ended.
     const isDemanded = isStrict && (isUndoRequested || undoneFrom !== undefined);
     return stops && (this.#cancellations > 0 || isDemanded ||
@@ -671,6 +869,7 @@ export class Execution {
   #noteRejection(reason: unknown, promise: Promise<unknown>): void {
     if (this.#finder) return;
     const error = causeOf(reason);
+    this.unseen.noteError(error, promise);
     // The earlier engine had only the other rule, and let a function catch any error later.
     const mayBeCaught = !this.run.journal.stops || isDeclared(error);
     if (isFromStep(error)) {
@@ -714,20 +913,22 @@ export class Execution {
   /** A step that the function no longer needs is merely uncertain. */
   #stickAtFaultyStep(): void {
     const { faulty, isUndoRequested, isCancelRequested, stops } = this.run.journal;
-    if (this.#isOver || this.#finder || isUndoRequested) return;
+    if (this.#isOver || this.#finder) return;
+    if (this.hasRules8 ? this.#isUndoneIfStuck() : isUndoRequested) return;
     const isStopping = isCancelRequested && stops;
     const steps = [...faulty].flatMap(({ number }) => this.steps[number - 1] ?? [])
-      .filter(({ entry, deliveredAs, isWithdrawn, isShielded }) =>
-        entry?.outcome?.state === "uncertain" && deliveredAs === 0 && !isWithdrawn &&
-        (isShielded || !isStopping));
+      .filter(({ isTroubled, deliveredAs, isWithdrawn, isShielded }) =>
+        isTroubled && deliveredAs === 0 && !isWithdrawn && (isShielded || !isStopping));
     const [first] = steps;
     if (!first) return;
+    const { threw, text } = first.entry?.outcome ?? {};
     const problem = first.entry?.isUnknown ? "an unknown outcome" : "a bug";
-    const text = `${first.label} has ${problem}: ${first.entry?.outcome?.text}`;
-    this.stick(text, this.#failures.withUnread(steps));
+    this.stick(`${first.label} has ${threw ? "not succeeded" : problem}: ${text}`,
+      this.#failures.withUnread(steps));
   }
 
   #stickBehindJournal(): void {
+    this.#isBehindJournal ||= !this.#isOver;
     const missing = this.run.journal.steps[this.steps.length];
     const step = missing && `step ${missing.number} (${describeRequest(missing.request)})`;
     this.stick(this.#divergence(`it did not reach ${step}`));
@@ -736,7 +937,8 @@ export class Execution {
   #wait<T>(
     given: readonly LiveStep[],
     read: (index: number, step: LiveStep) => T,
-    { stops, isRace = false }: { stops?: (() => void)[]; isRace?: boolean } = {},
+    { stops, isRace = false, isShielded = currentScope()?.isShielded ?? false }:
+      { stops?: (() => void)[]; isRace?: boolean; isShielded?: boolean } = {},
   ): Promise<T> {
     if (!this.#mayAct()) return never();
     if (given.some((step) => step.execution !== this)) {
@@ -748,17 +950,22 @@ export class Execution {
         try {
           resolve(read(index, steps[index] as LiveStep));
         } catch (error) {
-          reject(error as Error);
+          // eslint-disable-next-line @typescript-eslint/prefer-promise-reject-errors -- rethrown
+          reject(error);
         }
       };
       let first: LiveStep | undefined;
       for (const step of steps) {
+        step.isAwaited = true;
+        if (step !== this.#cause) this.unseen.noteWait(step);
         if (step.kind === "signal") this.#takers.noteWait(step);
         const hasEnded = (isRace ? step.endedAs : step.deliveredAs) > 0 && !step.isCancelled;
         if (hasEnded && step.endedAs < (first?.endedAs ?? Infinity)) first = step;
       }
       if (first) return end(steps.indexOf(first));
-      const wait = { steps, isRace, settle: resolve, resolve: end, reject };
+      // If nothing awaits it yet, Deno reports the rejection in the context of this call.
+      const fail = (error: unknown): void => origin.run(this.#scope, reject, error);
+      const wait = { steps, isRace, isShielded, settle: resolve, resolve: end, reject: fail };
       this.#waits.add(wait);
       stops?.push(() => this.#waits.remove(wait));
     });
@@ -770,20 +977,25 @@ export class Execution {
     return (given.successor = this.start(step.plan, step.isShielded));
   }
 
-  #read(step: LiveStep): unknown {
+  #read(step: LiveStep, isReceived = true): unknown {
     this.#hasLostWork ||= this.#isStopping && step.kind === "child" && !step.isShielded &&
       (step.entry?.outcome?.order ?? 0) > this.run.journal.cancelOrder;
-    step.isRead = step.entry?.outcome?.state === "completed";
-    if (step.isRead) return this.decode(step);
+    if (step.entry?.outcome?.state === "completed") {
+      step.isRead ||= isReceived;
+      return this.decode(step);
+    }
+    const mismatch = mismatchOf(step.entry?.rejection, step.plan.effect?.options.rejects);
+    if (mismatch && step.isRejected) return this.#stickAtResult(step, mismatch);
+    step.isAwaited = step.hasThrown = true;
     const error = this.#errorOf(step);
     sources.set(error, step);
     if (this.#isLogging) this.run.code.probe?.noteFailure(step, error);
     throw this.#failures.noteError(error, step);
   }
 
-  #errorOf({ entry, plan, label, isWithdrawn, failureMessage }: LiveStep): Error {
+  #errorOf({ entry, plan, label, isWithdrawn, isTroubled, failureMessage }: LiveStep): Error {
     const { state, text = "" } = entry?.outcome ?? {};
-    if (state === "failed") {
+    if (state === "failed" && !isTroubled) {
       return errorOf(failureMessage, entry?.rejection, plan.effect?.options.rejects);
     }
     if (state === "abandoned" && isWithdrawn) {
@@ -822,12 +1034,18 @@ export class Execution {
 
   #throwCancellations(): boolean {
     const { cancelled } = this.#waits;
-    if (cancelled.size === 0 || this.#inFlight.size > 0 || !this.#countCancellation()) return false;
-    this.#waits.reject(cancelled, () => new RunCancelled());
-    return this.#enterSlice();
+    if (cancelled.size === 0 || this.#inFlight.size > 0 || this.#omission) return false;
+    if (this.#mustStickInShield && [...cancelled].some((wait) => wait.isShielded)) {
+      this.stick(STOPPED_IN_SHIELD);
+      return false;
+    }
+    if (!this.#countCancellation()) return false;
+    this.#waits.reject(cancelled, () => this.unseen.newCancellation());
+    return this.#enterSlice("cancellation");
   }
 
-  #enterSlice(): true {
+  #enterSlice(cause: LiveStep["cause"]): true {
+    this.#cause = cause;
     driver.current = this;
     return true;
   }
@@ -845,8 +1063,18 @@ export class Execution {
     const { notice, step } = recorded
       ? { notice: recorded.notice, step: this.steps[(recorded.step ?? 0) - 1] }
       : this.#waits.earliest(this.run.journal) ?? {};
+    if (step && !notice) return this.#examineWaits(step);
     if (!notice || !step || this.#takers.takerOf(notice)) return false;
     void this.#takers.choose(notice, step, recorded !== undefined);
+    return true;
+  }
+
+  #examineWaits(step: LiveStep): boolean {
+    if (!this.hasRules8 || !canTrace() || !this.races.lastLoser()) return false;
+    if (!step.isWork || step.waits.size === 0 || step === this.#examined) return false;
+    this.#examined = step;
+    void this.#takers.loserOf(step)
+      .then((loser) => loser && this.unseen.noteLateResult(step, loser));
     return true;
   }
 
@@ -863,12 +1091,17 @@ export class Execution {
     // Such a failure can still be repaired, or reported as a dead letter. An undo step that makes
     // the run stuck must be read, because a repair voids no peek.
     const isUnread = step && !notice && step.watch !== "read" &&
-      (!step.undoes || step.isRejected) &&
+      (!step.undoes || step.isRejected) && !this.#isHidden(step) &&
       step.entry?.outcome?.state !== "completed" && [...step.waits].every((wait) => wait.isRace);
     const timeMs = Math.max(this.nowMs, chosen.timeMs);
     const isPeek = isUnread || undefined;
     journal.deliver({ timeMs, step: step?.entry?.number, notice, isPeek }, error);
     return true;
+  }
+
+  /** The function must not react to trouble, so a cancellation takes its place. */
+  #isHidden(step: LiveStep): boolean {
+    return this.hasRules8 && this.#isStopping && !this.#isOver && step.isTroubled;
   }
 
   #choose(): Candidate | undefined {
@@ -878,9 +1111,10 @@ export class Execution {
     const first = this.#waits.earliest(journal);
     if (first?.notice) first.step = this.#takers.takerOf(first.notice) ?? first.step;
     const cancel = journal.first("cancel");
+    const hasTrouble = journal.hasRules8 && journal.faulty.size > 0; // See `#isHidden`.
     const isDue = cancel && !this.#isOver &&
       (journal.stops || this.#waits.isInterruptible) &&
-      cancel.order < Math.max(this.#lastOrder, first?.order ?? Infinity);
+      (hasTrouble || cancel.order < Math.max(this.#lastOrder, first?.order ?? Infinity));
     if (isDue) return { order: cancel.order, timeMs: cancel.timeMs, notice: cancel };
     const error = first?.step && first.notice && this.#problemOf(first.step, first.notice);
     return error ? { ...first, timeMs: 0, step: undefined, error } : first;
@@ -906,6 +1140,7 @@ export class Execution {
     const { timeMs, step: number, notice, isPeek = false, isVoid } = delivery;
     const step = number === undefined ? undefined : this.steps[number - 1];
     this.#takers.noteDelivery(notice, step);
+    this.#randoms = this.#omission?.randomsAfter.get(this.#position - 1) ?? this.#randoms;
     if (isVoid) return false;
     this.#timeMs = timeMs;
     this.#timeReads = 0;
@@ -915,14 +1150,15 @@ export class Execution {
       if (notice?.kind !== "cancel") return false;
       this.#isLogging = isNew && !this.#finder;
       if (this.run.journal.stops) return this.#stop();
-      this.#waits.reject(this.#waits.all, () => new Cancelled());
-      return this.#enterSlice();
+      this.#waits.reject(this.#waits.all, () => new Interrupted());
+      return this.#enterSlice("cancellation");
     }
     if (!step) {
       if (!this.#isOver && this.#waits.all.size === 0) this.#stickAtForeignAwait();
       else this.#stickBehindJournal();
       return false;
     }
+    if (this.#omission?.results.has(number)) return false;
     this.#isLogging = isNew && !this.#finder;
     const { state, order = 0 } = step.entry?.outcome ?? {};
     this.#lastOrder = Math.max(this.#lastOrder, order);
@@ -933,11 +1169,11 @@ export class Execution {
       step.stepsAtDelivery = this.steps.length;
       this.#forgetAction(step.plan.effect);
       const isCut = this.#inFlight.delete(step) && (state === "abandoned" || state === "uncertain");
-      if (isCut) this.#waits.cancel(step);
+      if (isCut || this.#isHidden(step)) this.#waits.cancel(step);
     }
     if (step.isCancelled || step.waits.size === 0) return false;
     this.#waits.resolve(step, isPeek);
-    return this.#enterSlice();
+    return this.#enterSlice(step);
   }
 
   /** Delivers a cancellation under the rule "stop" or "strict". */

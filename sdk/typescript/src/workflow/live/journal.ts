@@ -6,8 +6,10 @@ import { messageOf } from "../../errors.js";
 import { shorten, writeJson } from "../../values/json.js";
 import { SDK_LEVEL, type FailureCause, type RunRecord } from "../../worker/protocol.js";
 import { DETACH, UNDO_CHILD, type StepEnd } from "../code.js";
-import type { Cancellation } from "../context.js";
 import type { Rejection } from "./rejection.js";
+
+/** Every new journal is "strict". Stored ones may have an earlier rule. */
+export type Cancellation = "strict" | "stop" | "interrupt";
 
 /** `order` counts up as this owner learns of arrivals. */
 export interface Arrival {
@@ -22,7 +24,7 @@ export interface Stored {
 }
 
 export interface Outcome extends Arrival, Stored, StepEnd {
-  /** The called handler had a bug. */
+  /** It is no rejection: the called handler had a bug, or under rules 8 any other trouble. */
   threw?: boolean;
   /** It was rejected after an attempt with an unknown outcome. */
   mayHaveRun?: boolean;
@@ -85,7 +87,7 @@ export class Entry {
   rejection: Rejection | undefined;
   /** How many earlier steps have its name and arguments. */
   ordinal = 0;
-  /** It was cancelled, and has become a dead letter. */
+  /** The owner has made it a dead letter. */
   isReported = false;
   /** This owner has just started it. */
   isNew = false;
@@ -146,6 +148,20 @@ interface Options {
   skipped?: number;
   child?: number;
   undoneFrom?: number;
+  undoneAt?: Failure;
+  verdict?: Verdict;
+}
+
+/** What a function has received by its return, where branches that it does not await got more. */
+export interface Verdict {
+  /** How many steps had started. */
+  after: number;
+  /** It has received a RunCancelled. */
+  isCancelled?: boolean;
+  /** The steps whose results it has not received. */
+  givenUp?: number[];
+  /** Those for which that is unknown. They become dead letters. */
+  kept?: number[];
 }
 
 /** How far a function has come. */
@@ -163,6 +179,11 @@ export interface ResumePoint extends Place {
   stops: boolean;
   /** It was cancelled while it was stuck. */
   undoes: boolean;
+}
+
+/** Where a function has failed, and why. */
+interface Failure extends Place {
+  error: string;
 }
 
 /** An exception that has left the function, and the number of steps by then. */
@@ -200,15 +221,23 @@ export class Journal {
   input: Stored = { text: "{}" };
   startedMs = 0;
   cancellation: Cancellation = "interrupt";
+  /** It follows the rules of feature level 8. The engine decides that when the journal begins. */
+  hasRules8 = false;
+  verdict: Verdict | undefined;
   /** No worker has written to it. */
   isFresh = true;
   /** That of the cancellation's arrival, or 0. */
   cancelOrder = 0;
+  /** It was cancelled while it was stuck, or must be undone. */
   isUndoRequested = false;
+  /** Under rules 8: it must be undone even if its function returns. */
+  isUndoDemanded = false;
   /** Before this owner took the run. */
   hasEnded = false;
   /** How many steps had started when a cancellation overtook the function's return. */
   undoneFrom: number | undefined;
+  /** Under rules 8: the failure for which undoing has begun, until a `retry`. */
+  undoneAt: Failure | undefined;
   /** Steps that need an operator, until their `repeat`. */
   readonly faulty = new Set<Entry>();
   /** Each is `skipped` and `child` of an `options` record, with a space between them. */
@@ -230,6 +259,8 @@ export class Journal {
   #arrivals = 0;
   /** Of the last `resume`, until a function has continued after it. */
   #resumedMs: number | undefined;
+  /** A `resume` since the last resume point has `undoes`. */
+  #resumeUndoes = false;
   #timeReads = 0;
 
   get hasUnsent(): boolean {
@@ -261,12 +292,14 @@ export class Journal {
     const { kind, number, time_ms: timeMs } = record;
     if (kind === "step" || kind === "deliver") [this.#resumedMs, this.#timeReads] = [undefined, 0];
     if (kind === "resume") this.#resumedMs = timeMs;
-    if (record.undoes) this.isUndoRequested = true;
+    if (record.undoes) this.isUndoRequested = this.#resumeUndoes = true;
+    if (record.demanded) this.isUndoDemanded = true;
     switch (kind) {
       case "start":
         this.input = stored(record.input ?? {}, record.unreadable);
         this.startedMs = timeMs;
-        if (record.strict) this.cancellation = "strict";
+        this.hasRules8 = record.rules === 8;
+        if (record.strict || this.hasRules8) this.cancellation = "strict";
         this.hasEnded = record.has_ended ?? false;
         this.bytes += this.input.text.length;
         return undefined;
@@ -335,7 +368,7 @@ export class Journal {
       timeReads: this.#timeReads,
       timeMs: this.#resumedMs,
       stops: this.isCancelRequested && this.stops,
-      undoes: this.isUndoRequested,
+      undoes: this.hasRules8 ? this.#resumeUndoes : this.isUndoRequested,
     };
     this.fix({ resumed });
   }
@@ -359,6 +392,14 @@ export class Journal {
     for (let first = 0; first === 0 || first < children.length; first += NAMED_STEPS_MAX) {
       const steps = children.slice(first, first + NAMED_STEPS_MAX);
       this.#write(JSON.stringify({ kind: "undo", error: shorten(error), steps, level: SDK_LEVEL }));
+    }
+  }
+
+  /** Stops these children, so that they can be undone although the run is not. */
+  giveUp(children: readonly number[]): void {
+    for (let first = 0; first < children.length && !this.hasEnded; first += NAMED_STEPS_MAX) {
+      const steps = children.slice(first, first + NAMED_STEPS_MAX);
+      this.#write(JSON.stringify({ kind: "give_up", steps }));
     }
   }
 
@@ -428,12 +469,15 @@ export class Journal {
     const options = JSON.parse(json) as Options;
     const { cancellation, record, text, rejection, step = 0, bug, resumed, timeReads } = options;
     this.undoneFrom ??= options.undoneFrom;
+    this.undoneAt ??= options.undoneAt;
+    this.verdict = options.verdict ?? this.verdict;
     const faulty = this.steps[(options.faulty ?? options.unknown ?? 0) - 1];
     if (faulty) this.#addFaulty(faulty, options.unknown !== undefined);
     if (options.child) this.skipped.add(`${options.skipped} ${options.child}`);
     if (resumed) {
       this.resumePoints.push(resumed);
       this.#resumedMs = undefined;
+      this.#resumeUndoes = false;
     }
     this.#timeReads = timeReads ?? this.#timeReads;
     this.bug = bug ?? this.bug;
@@ -456,8 +500,9 @@ export class Journal {
     const entry = this.steps[step - 1];
     this.deliveries.push(delivery);
     if (entry && !isPeek) entry.delivery = delivery;
-    // Only a dead letter peeks at a completed step, and the function has not seen that.
-    if (isPeek && entry?.outcome?.state === "completed") entry.isReported = delivery.isVoid = true;
+    // Only a dead letter peeks at a completed or delivered step, and no function has seen that.
+    const isKnown = entry?.outcome?.state === "completed" || (this.hasRules8 && entry?.delivery);
+    if (isPeek && entry && isKnown) entry.isReported = delivery.isVoid = true;
     if (notice) notice.isDelivered = true;
     if (entry && notice) entry.outcome = { ...notice, state: "completed" };
   }
@@ -482,7 +527,8 @@ export class Journal {
       const order = ++this.#arrivals;
       entry.outcome = { ...value, state, order, timeMs, threw, mayHaveRun, undone, held, leftWork };
       const isUnknownCall = entry.request.do === "call" && state === "uncertain";
-      if (this.isStrict && isUnknownCall) this.#addFaulty(entry, true);
+      const isTrouble = this.hasRules8 && threw === true;
+      if (isTrouble || (this.isStrict && isUnknownCall)) this.#addFaulty(entry, true);
       this.bytes += value.text.length;
     } else if (kind === "attempt") {
       entry.countAttempt(timeMs);
@@ -498,6 +544,8 @@ export class Journal {
       entry.isReady = true;
     } else if (kind === "repeat") {
       if (entry.delivery) entry.delivery.isVoid = true;
+      // A `retry`, because no undo step has started.
+      if (entry.delivery && this.undoneAt?.steps === this.steps.length) this.undoneAt = undefined;
       // An uncertain effect may have run, whatever becomes of its repetition.
       entry.lastError = entry.outcome?.state === "uncertain" ? entry.outcome.text : "";
       entry.outcome = entry.delivery = entry.rejection = undefined;

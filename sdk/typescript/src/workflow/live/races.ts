@@ -1,7 +1,7 @@
 // The promises that one execution has passed to `Promise.race` or `Promise.any`. An async function
 // with a unique name awaits each, so the awaiters of a wait show which of them it leads to.
 
-import type { Frame } from "./awaiters.js";
+import { type Frame, watchHandlers } from "./awaiters.js";
 
 export interface Entrant {
   readonly promise: Promise<unknown>;
@@ -12,7 +12,13 @@ export interface Entrant {
   stepsAtLoss: number;
   /** It has ended with a value, and so did not run only for its side effects. */
   hasValue: boolean;
+  /** It has ended during a race, or something other than a race has awaited it. */
+  isSeen: boolean;
+  /** It is known that nothing had awaited it before its first race. */
+  readonly isNew: boolean;
 }
+
+type NoteEnd = (loser: Entrant, error: unknown) => void;
 
 export class Races {
   /** Both have only pending promises. */
@@ -20,11 +26,16 @@ export class Races {
   readonly #byPromise = new Map<unknown, Entrant>();
   /** In the order in which their races ended. Some have since settled, or entered another race. */
   readonly #losers: Entrant[] = [];
+  /** Those of `thenIfReceived` that nothing has awaited. */
+  readonly #unawaited = new WeakSet<object>();
   readonly #countSteps: () => number;
+  readonly #noteEnd: NoteEnd;
   #entrants = 0;
 
-  constructor(countSteps: () => number) {
+  /** `noteEnd` learns of each loser that ends without having been awaited again. */
+  constructor(countSteps: () => number, noteEnd: NoteEnd) {
     this.#countSteps = countSteps;
+    this.#noteEnd = noteEnd;
   }
 
   get pending(): number {
@@ -40,8 +51,7 @@ export class Races {
 
   /** Delays any value equally, so the winner stays the same. `stops` run after the race. */
   enter(value: unknown, stops: (() => void)[]): Promise<unknown> {
-    const promise = Promise.resolve(value);
-    const entrant = this.#byPromise.get(promise) ?? this.#add(promise);
+    const entrant = this.#byPromise.get(value) ?? this.#add(value);
     entrant.openRaces++;
     stops.push(() => {
       entrant.openRaces--;
@@ -49,6 +59,25 @@ export class Races {
       if (this.#isLoser(entrant)) this.#losers.push(entrant);
     });
     return entrant.proxy;
+  }
+
+  /** Like `then`, but a promise that has only lost races delays `receive` until it is awaited. */
+  thenIfReceived<T>(source: Promise<T>, receive: () => void, fail: () => void): Promise<T> {
+    const promise: Promise<T> = source.then((value) => {
+      const entrant = this.#byPromise.get(promise);
+      if (entrant?.isNew && entrant.openRaces === 0 && !entrant.isSeen) {
+        watchHandlers(promise, receive);
+      } else {
+        receive();
+      }
+      return value;
+    }, (error: unknown) => {
+      fail();
+      throw error;
+    });
+    this.#unawaited.add(promise);
+    watchHandlers(promise, () => this.#unawaited.delete(promise));
+    return promise;
   }
 
   among(awaiters: Frame[]): Entrant[] {
@@ -59,20 +88,31 @@ export class Races {
     return openRaces === 0 && this.#byPromise.has(promise);
   }
 
-  #add(promise: Promise<unknown>): Entrant {
+  #add(given: unknown): Entrant {
+    const isNew = this.#unawaited.has(given as object);
+    const promise = Promise.resolve(given);
     const name = `race entrant ${++this.#entrants}`;
     const follow = async (): Promise<unknown> => {
       let value: unknown;
+      let thrown: unknown;
       try {
         return (value = await promise);
+      } catch (error) {
+        thrown = error;
+        throw error;
       } finally {
+        entrant.isSeen ||= entrant.openRaces > 0;
+        if (!entrant.isSeen) this.#noteEnd(entrant, thrown);
         entrant.hasValue = value !== undefined;
         this.#byName.delete(name);
         this.#byPromise.delete(promise);
       }
     };
     Object.defineProperty(follow, "name", { value: name });
-    const entrant = { promise, proxy: follow(), openRaces: 0, stepsAtLoss: 0, hasValue: false };
+    const entrant: Entrant = {
+      promise, proxy: follow(), openRaces: 0, stepsAtLoss: 0, hasValue: false, isSeen: false, isNew,
+    };
+    watchHandlers(promise, () => (entrant.isSeen = true));
     this.#byName.set(name, entrant);
     this.#byPromise.set(promise, entrant);
     return entrant;

@@ -4,7 +4,8 @@ import type { AsyncResource } from "node:async_hooks";
 import { withoutDetails } from "../../worker/location.js";
 import { RUN_RESULT } from "../code.js";
 import type { Step, StepOptions } from "../context.js";
-import { Contender } from "./driver.js";
+import { watchHandlers } from "./awaiters.js";
+import { Contender, type Group } from "./driver.js";
 import type { Execution } from "./execution.js";
 import { describeRequest, type Entry, type Request } from "./journal.js";
 import type { Wait } from "./waits.js";
@@ -32,6 +33,7 @@ export interface Plan {
   /** `isHashed` is that of the step's record. */
   readonly decode: (text: string, isHashed: boolean) => unknown;
   readonly effect?: Effect;
+  readonly isQuery?: boolean;
 }
 
 /** A step that has an effect and a record. */
@@ -49,11 +51,19 @@ export class LiveStep extends Contender implements Step<unknown> {
   stepsAtDelivery = 0;
   /** The engine waits for it, even if the function does not. A peek leaves a failure unread. */
   watch: "read" | "peek" | undefined;
-  /** A wait has returned its value. */
-  isRead = false;
+  /** A wait has included it. */
+  isAwaited = false;
+  /** What had woken the branch that has started it. */
+  cause: LiveStep | "cancellation" | undefined;
+  /** Only a branch that had lost its race has got its result. */
+  isUnseen = false;
+  /** A wait has thrown its error. */
+  hasThrown = false;
+  /** `w.race` has returned its index. */
+  hasWon = false;
   /** Awaiting it throws RunCancelled. */
   isCancelled = false;
-  /** The function has called its `cancel`. */
+  /** The function has called its `cancel`, or has ended and given it up. */
   isWithdrawn = false;
   /** An effect that gets no further attempt. */
   isGivenUp = false;
@@ -64,6 +74,8 @@ export class LiveStep extends Contender implements Step<unknown> {
   successor: LiveStep | undefined;
   /** How many undo and cleanup steps it has. */
   undoSteps = 0;
+  /** One of them is an undo step. */
+  hasUndo = false;
   /** For one of those: that step, and which of them this is. */
   undoes: { step: LiveStep; index: number } | undefined;
   #undoOptions: StepOptions = {};
@@ -86,6 +98,11 @@ export class LiveStep extends Contender implements Step<unknown> {
     return `step ${this.entry?.number} (${describeRequest(this.plan.request)})`;
   }
 
+  /** It may change something outside the run. */
+  get isWork(): boolean {
+    return !this.isPassive && !this.plan.isQuery;
+  }
+
   /** It only waits, so nothing is left behind if it is abandoned. */
   get isPassive(): boolean {
     const { do: kind, name } = this.plan.request;
@@ -97,6 +114,13 @@ export class LiveStep extends Contender implements Step<unknown> {
     return this.entry?.outcome?.state === "failed" && !this.entry.outcome.threw;
   }
 
+  /** It has ended in a way that needs an operator. */
+  get isTroubled(): boolean {
+    const { entry, execution } = this;
+    if (!entry?.outcome || !execution.run.journal.faulty.has(entry)) return false;
+    return entry.outcome.state === "uncertain" || entry.outcome.threw === true;
+  }
+
   /** Of a step that has failed, without what only operators see. */
   get failureMessage(): string {
     const text = this.entry?.outcome?.text ?? "";
@@ -104,11 +128,28 @@ export class LiveStep extends Contender implements Step<unknown> {
   }
 
   then<A, B>(resolved?: Settled<A>, rejected?: Settled<B>): Promise<A | B> {
+    if (!resolved && rejected && this.execution.hasRules8) {
+      return this.catch(rejected) as Promise<A | B>;
+    }
     return this.execution.resultOf(this).then(resolved, rejected);
   }
 
+  /** It waits for the step only if its own promise is awaited, unlike in `void step.catch(log)`. */
   catch<B>(rejected?: Settled<B>): Promise<unknown> {
-    return this.execution.resultOf(this).catch(rejected);
+    const { execution } = this;
+    if (!execution.hasRules8 || !rejected) return execution.resultOf(this).catch(rejected);
+    let isAwaited = false;
+    let hasValue = false;
+    const caught = execution.observe(this).then((value) => {
+      hasValue = true;
+      this.isRead ||= isAwaited;
+      return value;
+    }, rejected);
+    watchHandlers(caught, () => {
+      isAwaited = this.isAwaited = true;
+      this.isRead ||= hasValue;
+    });
+    return caught;
   }
 
   finally(settled?: (() => void) | null): Promise<unknown> {
@@ -139,7 +180,7 @@ export class LiveStep extends Contender implements Step<unknown> {
     this.execution.withdraw(this);
   }
 
-  contend(stops: (() => void)[]): Promise<unknown> {
-    return this.execution.resultOf(this, stops);
+  contend(group: Group): Promise<unknown> {
+    return this.execution.memberOf(this, group);
   }
 }

@@ -9,6 +9,8 @@ export interface Wait {
   readonly steps: readonly LiveStep[];
   /** It needs only the index of that step, and no result. */
   readonly isRace: boolean;
+  /** It was made in a shield, and not only for an error handler. */
+  readonly isShielded: boolean;
   /** The function that resolves its promise. */
   readonly settle: (value: never) => void;
   resolve(index: number): void;
@@ -29,6 +31,10 @@ interface Takers {
   readonly all: Set<LiveStep>;
   /** Those that may yet take a signal ahead of a race's loser. */
   readonly eligible: Set<LiveStep>;
+}
+
+function isCut(step: LiveStep): boolean {
+  return step.isWork && step.isCancelled && step.deliveredAs > 0;
 }
 
 function isInterruptible({ steps }: Wait): boolean {
@@ -113,7 +119,7 @@ export class Waits {
     const outcome = step.entry?.outcome;
     // A replay follows the recorded deliveries.
     if (!outcome || step.entry?.delivery || !this.#isWanted(step)) return;
-    if (outcome.state === "abandoned" && step.kind !== "effect") return;
+    if (outcome.state === "abandoned" && step.isPassive) return;
     this.#arrivals.push({ order: outcome.order, timeMs: outcome.timeMs, step });
   }
 
@@ -128,7 +134,10 @@ export class Waits {
     for (const wait of step.waits) {
       if (onlyRaces && !wait.isRace) continue;
       this.remove(wait);
-      wait.resolve(wait.steps.indexOf(step));
+      // The first step to end decides a race, even if a cancellation has cut it short.
+      const cut = step.execution.hasRules8 && wait.steps.find(isCut);
+      if (cut) this.add({ ...wait, steps: [cut] });
+      else wait.resolve(wait.steps.indexOf(step));
     }
   }
 

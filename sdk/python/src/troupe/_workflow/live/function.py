@@ -16,6 +16,9 @@ here that the function can observe may depend on a result before its delivery.
 When the function returns or raises, `_conclude` runs the undo and cleanup steps, and sets `end`.
 A bug or a difference from the journal makes the run *stuck* instead, which undoes nothing, so that
 a replay with corrected code can continue it. One thread uses a `Function` at a time.
+
+The manual describes the journals that have *rules 8*. Any other journal finishes under the earlier
+rule that it has recorded.
 """
 
 import asyncio
@@ -29,12 +32,14 @@ from collections import defaultdict
 from collections.abc import Callable, Coroutine, Generator, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from datetime import datetime, timedelta
-from typing import Any, NoReturn
+from typing import Any, NoReturn, cast
 
 from ..._definitions.workflows import WorkflowType
 from ..._errors import (Cancelled, Reject, RunCancelled, bounded, describe, details, leaves,
                         locate, log, warn_once)
+from ..._values import unstored, validators
 from ..._values.codecs import VOID, Codec, Mismatch
+from ..._variables import fresh_context
 from .. import results
 from ..attempts import current as current_attempt
 from ..context import Workflow
@@ -45,15 +50,19 @@ from . import records, repairs, undo, validation
 from .arrivals import Arrivals
 from .endings import DEADLINE_ADVICE, Endings
 from .executions import Execution, Plan, key_of, variables_for_attempts
-from .journal import Entry, Journal, Record, is_deadline, label, only_waits
-from .loop import ONLY_STEPS, Ended, RunLoop, Task, is_shielded
+from .given_up import GivenUp
+from .journal import Entry, Journal, Record, UndoPoint, is_deadline, label, only_waits
+from .loop import ONLY_STEPS, Ended, Future, RunLoop, Task, is_shielded
+from .receipts import WON, Receipts
 from .records import check_of_arguments
 from .steps import CANCELLED, LiveStep, Watcher
-from .task_order import TaskOrder
+from .task_order import ORDER_ADVICE, TaskOrder
 
 _CANCELLED_ERRORS_MAX = 100
 _LAST_ROUNDS_MAX = 100
 _IDENTITY = ("do", "name", "type", "key")
+_OUTSIDE_SHIELD = ("a shield waits for a step that began outside it, and the cancellation has "
+                   "stopped that step; start it inside the shield")
 
 
 class Function:
@@ -73,13 +82,14 @@ class Function:
         self._seed = seed
         self._journal = journal
         self._clock = clock
-        self._loop = RunLoop(self)
+        self._given_up = GivenUp()
+        self.receipts = Receipts(self._given_up)
+        self._loop = RunLoop(self, self.receipts)
         self._arrivals = Arrivals(journal)
         self._endings = Endings()
         self._task_order = TaskOrder(journal)
         self._equal_effects: dict[tuple[str, str], int] = defaultdict(int)  # By name and check.
         self._cancelling: list[Entry] = []  # Until all branches wait.
-        self._given_up: list[LiveStep[Any]] = []  # Until the end has dealt with them.
         self._time_ms: int = journal.start["time_ms"]
         self._steps = 0
         self._orders = itertools.count(1)
@@ -92,18 +102,23 @@ class Function:
         self._unread: list[Task] = []
         self._interruptible: dict[asyncio.Future[Any], None] = {}
         self._stops = False  # Its rule for cancellation is "stop" or "strict".
-        self._is_cancelled = False  # This and the next four are used only if `_stops`.
+        self._is_cancelled = False  # This and the next five are used only if `_stops`.
         self._in_flight: set[LiveStep[Any]] = set()
         self._held: list[Callable[[], object]] = []  # Until no step is in flight.
+        self._overdue: list[Callable[[], object]] = []  # Deadlines, which must come after those.
         self._has_raised_cancelled = False
         self._cancelled_errors = 0
+        self._has_refused = False  # The cancellation has kept a step from starting.
         self._is_in_shield = False  # Its last step is shielded.
-        self._has_lost_work = False  # The cancellation has refused a step, or cut short a child.
+        self._has_cut_child = False  # It has read a child that was pending at the cancellation.
+        self._is_restart_shielded = False
+        self._has_shield_held = False  # A shielded step has ended since the cancellation.
+        self._is_cancellation_caught = False  # By any task, before the function's end.
         self.failures = repairs.Failures()
         self._repair: Record = {}  # Further members of a stuck or failed `end`.
         self._deliveries = 0
         self._time_reads = 0  # Since the last step or delivery.
-        self._must_undo = False  # A `resume` has brought a cancellation.
+        self._must_undo = False  # Under an earlier rule, a `resume` has brought a cancellation.
         self._may_stick = True
         self._is_undoing = False  # Also while it cleans up.
         self._is_cleaning_up = False  # It has returned or restarted, and gets no cancellation.
@@ -118,12 +133,11 @@ class Function:
 
     def begin(self) -> None:
         journal = self._journal
-        rule = (self.workflow._cancellation if journal.is_new
+        rule = ("strict" if journal.is_new or journal.is_strict
                 else journal.options.get("cancellation"))
-        rule = "strict" if journal.is_strict else rule  # Its parent may own it.
         self._stops, journal.is_strict = rule in ("stop", "strict"), rule == "strict"
         if self._read_input():
-            if journal.is_new and self._stops:  # Only now, or a replay would skip the validation.
+            if journal.is_new:  # Only now, or a replay would skip the validation.
                 journal.set_options(cancellation=rule)
             journal.record_resume(self._stops)
             self._spawn(self._main())
@@ -192,6 +206,14 @@ class Function:
         self._arrivals.offer(step)
 
     @property
+    def has_rules_8(self) -> bool:
+        return self._journal.has_rules_8
+
+    @property
+    def is_cancelled(self) -> bool:
+        return self._is_cancelled
+
+    @property
     def is_stuck(self) -> bool:
         return self.end is not None and self.end.get("phase") == "stuck"
 
@@ -202,7 +224,7 @@ class Function:
     # Deliveries.
 
     def _spawn(self, work: Coroutine[Any, Any, None]) -> None:
-        validation.replaying().run(self._loop.create_task, work)
+        validation.replaying(self._journal).run(self._loop.create_task, work)
         self._run()
 
     def _deliver(self, delivery: Record, taken: Record | None) -> None:
@@ -231,6 +253,7 @@ class Function:
 
     def _wake(self, step: LiveStep[Any], is_peek: bool = False) -> None:
         step._order = step._order or next(self._orders)
+        self._has_shield_held |= self._is_cancelled and step._is_shielded
         if not is_peek:
             step._is_delivered, step._entry.step = True, None
             step._steps_at_delivery = self._steps
@@ -242,8 +265,9 @@ class Function:
         """Until all branches wait."""
         loop = self._loop
         loop.run_until_idle()
-        while self._held and not self._in_flight:
-            held, self._held = self._held, []
+        while (queue := self._held or self._overdue) and not self._in_flight:
+            held = queue.copy()
+            queue.clear()
             for release in held:
                 release()
             loop.run_until_idle()
@@ -256,14 +280,17 @@ class Function:
         if self._is_cancelled and all(not step._is_shielded and is_deadline(step._entry.record)
                                       for step in self._arrivals.watched):
             loop.is_open = False  # It waits for a lock or queue, where no error can reach it.
+        if self._is_where_undoing_began(is_waiting=True):
+            self._undo_instead()
         # A bug in a task group cancels the other tasks, but a repair still needs their steps.
         while self._cancelling and not self.is_stuck:
             self._cancel_attempts(self._cancelling.pop(0))
         if not loop.is_open:
             loop.unwind()
             if not self.end:  # It restarts, or has not obeyed the cancellation.
-                self._loop = RunLoop(self)
+                self._loop = RunLoop(self, self.receipts)
                 self._held.clear()
+                self._overdue.clear()
                 self._spawn(self._conclude(self._restart or records.failure(CANCELLED)))
 
     def _check_branch(self, task: Task) -> None:
@@ -300,6 +327,7 @@ class Function:
     # The end.
 
     async def _main(self) -> None:
+        cast(Task, asyncio.current_task()).is_function = True
         try:
             params = self.workflow._start.params
             given: Any = self._journal.options.get("input", self._journal.start["input"])
@@ -311,7 +339,7 @@ class Function:
                 return
             errors = leaves(error)
             if bugs := [each for each in errors if not self._endings.fails_run(
-                    each, self._steps, self._stops, self._journal.is_strict)]:
+                    each, self._steps, self._stops, self._journal)]:
                 self.crash(bugs[0], error)
                 return
             self.blame(error, is_retry=True)
@@ -338,6 +366,9 @@ class Function:
                     break
                 await asyncio.sleep(0)  # A task that was just created runs until it waits.
             self._is_ending = True
+            self._settle()
+            is_interrupted = self._has_received_cancellation()
+            cast(Task, asyncio.current_task()).become_relay()  # The user's code has left it.
             while len(self._loop.tasks) > 1:
                 others = [task for task in self._loop.tasks if task is not asyncio.current_task()]
                 for task in others:
@@ -346,9 +377,13 @@ class Function:
             for task in self._unread + self._loop.failed:
                 self._check_branch(task)
             self._pass_resume_points()
+            if self.has_rules_8:  # What its other tasks have got since does not count.
+                self._has_raised_cancelled = is_interrupted
             # Only under the rule "stop" may a function answer its cancellation with a result.
             is_cut = self._journal.is_strict if self._has_raised_cancelled else self._must_undo
-            if is_cut and phase != "failed":
+            if undone_at := self._journal.undone_at:
+                end, phase = records.failure(undone_at.error), "failed"
+            elif is_cut and phase != "failed":
                 end, phase = records.failure(CANCELLED), "failed"
             if self._is_open():
                 end = await self._undo(
@@ -363,28 +398,82 @@ class Function:
         undos = self._undos
         with self._loop.shielded():
             if not has_failed:
-                self._is_cleaning_up = True
-                self._is_undoing = any(each.runs_after_success for each in undos)
-                is_exposed = self._is_exposed()
-                remaining = await undo.after_success(
-                    self, undos, lambda: is_exposed and self._is_cancelled_by_now())
-                if remaining is None:
+                if (remaining := await self._clean_up()) is None:
                     return end
                 undos, end = remaining, records.failure(CANCELLED)
             self._is_undoing |= bool(undos)
-            return await undo.after_failure(self, undos, end, self._journal.is_strict)
+            if not self.has_rules_8:
+                return await undo.after_earlier_failure(self, undos, end, self._journal.is_strict)
+            steps = self._steps
+            if has_failed and undos and not self._journal.undone_at:
+                self._journal.set_undone_at(UndoPoint(self._deliveries, steps, end["error"]))
+            end = await undo.after_failure(self, undos, end)
+            if self._journal.undone_at and self._steps == steps:  # `retry` may continue it.
+                self._journal.set_undone_at(None)
+            if end.get("undone"):
+                self._given_up.note_undone()
+            return end
+
+    def _is_where_undoing_began(self, is_waiting: bool) -> bool:
+        """Changed code may get further than the function that has failed, and ship before the
+        refund. A function that only waits still gets the deliveries that it had."""
+        point = self._journal.undone_at
+        return (point is not None and not self._is_undoing and self._steps == point.steps
+                and (not is_waiting or self._deliveries >= point.deliveries))
+
+    def _undo_instead(self) -> None:
+        self._loop.is_open = False  # `_run` goes on as for any function that does not stop.
+        self._repair.clear()
+        self._unread.clear()
+
+    async def _clean_up(self) -> list[undo.Undo] | None:
+        """Returns what remains to be undone if a cancellation overtakes the run's end."""
+        self._is_cleaning_up = True
+        given_up = self._given_up.take_at_end()
+        self._stop_given_up(given_up)
+        self._is_undoing = any(each.runs_after_success for each in self._undos)
+        is_exposed = self._is_exposed()
+
+        def is_cancelled() -> bool:
+            return is_exposed and self._is_cancelled_by_now()
+
+        if self.has_rules_8:
+            return await undo.after_success(self, self._undos, given_up, is_cancelled)
+        return await undo.after_earlier_success(self, self._undos, is_cancelled)
+
+    def _stop_given_up(self, steps: list[LiveStep[Any]]) -> None:
+        children = []
+        for step in steps:
+            entry = step._entry
+            if step._is_effect and not entry.result:
+                self._cancel_attempts(entry)
+            elif entry.record["do"] == "child" and (not entry.result or step._reports("held")):
+                children.append(entry.number)
+        if not self._journal.has_ended:
+            for record in records.giving_up(children):
+                self._journal.write(record)
+
+    def _settle(self) -> None:
+        self.receipts.settle()
+        self._is_cancellation_caught = self.receipts.has_cancellation(counts_background=True)
+
+    def _has_received_cancellation(self) -> bool:
+        """A background task that logs its errors must not refund what a shield has shipped."""
+        return self._is_cancelled and self.receipts.has_cancellation(not self._has_shield_held)
 
     def _is_exposed(self) -> bool:
-        """Whether a cancellation undoes the function, which has returned or restarted. See "The
-        end of a cancelled run" in docs/specification/workflows.md."""
+        """Whether a cancellation undoes the function, which has returned or restarted."""
         journal = self._journal
+        # In a replay, a child that was pending at this point may have ended.
+        is_demanded = journal.is_strict and (journal.is_undo_demanded
+                                             or "undone_from" in journal.options)
+        if self.has_rules_8:  # A restart is a wait, which lasts until it has committed.
+            return (is_demanded or not self._is_ending and self._has_received_cancellation()
+                    or self._restart is not None and not self._is_restart_shielded)
         has_undo = any(not each.runs_after_success if each.start else self._is_at_stake(each.step)
                        for each in self._undos)
-        # In a replay, a child that was pending at this point may have ended.
-        is_demanded = journal.is_strict and (journal.is_undo_requested
-                                             or "undone_from" in journal.options)
-        return self._stops and (self._has_raised_cancelled or self._has_lost_work or is_demanded
-                                or has_undo and not self._is_in_shield)
+        return self._stops and (self._has_raised_cancelled or self._has_refused or is_demanded
+                                or self._has_cut_child or has_undo and not self._is_in_shield)
 
     def _is_at_stake(self, child: LiveStep[Any]) -> bool:
         """Whether an owned child is pending or held, or the cancellation may have failed it."""
@@ -420,7 +509,8 @@ class Function:
         """If no undo step begins, `retry` must also repeat the effects that were stopped."""
         entry, named = step._entry, self._repair.get("steps")
         if (named and len(named) < records.NAMED_STEPS_MAX and entry.record["do"] == "effect"
-                and step._state == "abandoned" and not (step._is_given_up or entry.may_have_run)):
+                and entry.number and step._state == "abandoned"  # A refused step has no number.
+                and not (step._is_given_up or entry.may_have_run)):
             named.append(entry.number)
 
     def skips_undo(self, child: LiveStep[Any]) -> bool:
@@ -437,28 +527,31 @@ class Function:
             step._undos += 1
 
     def _report_unwanted_results(self) -> None:
-        """The engine reports a cancelled step that has failed, but not one that has completed."""
+        """As dead letters."""
         if self.is_stuck:
             return
-        for step in self._given_up:
-            number = step._entry.number
-            if (step._is_unwanted and not step._undos and step._state == "completed"
-                    and number not in self._journal.reported):
-                problem = f"{step} was cancelled but has completed, and has no undo step"
+        for step, problem in self._given_up.take_problems(self._journal.cancel_position):
+            if (number := step._entry.number) not in self._journal.reported:
                 log.warning("in %s %r, %s", self.workflow.name, self.key, problem)
                 self._journal.set_options(reported=number)
                 self._journal.write({"kind": "deliver", "step": number, "peek": True,
                                      "time_ms": self._time_ms, "error": problem})
-        self._given_up = [step for step in self._given_up if not step._entry.result]
 
-    def restart(self, given: dict[str, Any]) -> NoReturn:
+    def restart(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NoReturn:
+        given = self.workflow._input(args, kwargs)
         if self._is_running():
             self._refuse_if_cancelled()
             if self._is_open():
+                self._check_sending(self.workflow._input, args, kwargs)
                 self._restart = records.checked({"kind": "restart", "input": given})
+                self._is_restart_shielded = is_shielded.get()
+                if isinstance(task := asyncio.current_task(), Task):
+                    task.is_function = True
+                self._settle()
                 self._loop.is_open = False  # `_run` goes on with the cleanup steps.
                 may_be_undone = self._journal.is_cancel_requested and self._is_exposed()
-                if not (may_be_undone or any(each.runs_after_success for each in self._undos)):
+                if not (may_be_undone or self._journal.undone_at or self._given_up.steps()
+                        or any(each.runs_after_success for each in self._undos)):
                     self._decide(self._restart)
         raise Ended
 
@@ -474,8 +567,13 @@ class Function:
             if self._journal.is_strict and end.get("phase") not in ("stuck", "failed"):
                 if any(each.has_own_work for each in self._undos):
                     end["has_undo"] = True
-                if end["kind"] == "end" and any(each.step._reports("left_work")
-                                                for each in self._undos):
+                if self.has_rules_8:
+                    kept = [each.step for each in self._undos if not each.runs_after_success]
+                    self._given_up.note_kept(kept, self._is_cancellation_caught)
+                    if self._has_refused:
+                        end["refused"] = True
+                elif end["kind"] == "end" and any(each.step._reports("left_work")
+                                                  for each in self._undos):
                     end["left_work"] = True
         self._loop.is_open = False
 
@@ -491,9 +589,7 @@ class Function:
 
     def _stick(self, problem: str) -> None:
         if self.end is None and self._is_undone_instead():
-            self._loop.is_open = False  # `_run` goes on as for any function that does not stop.
-            self._repair.clear()
-            self._unread.clear()
+            self._undo_instead()
             return
         can_undo = self._stops or self._repair.get("can_undo", False)
         self._repair["can_undo"] = can_undo and not self._is_undoing
@@ -504,18 +600,28 @@ class Function:
     def _stick_at_faulty_step(self) -> bool:
         """A step that the function no longer needs is merely uncertain."""
         journal = self._journal
-        if self._is_ending or journal.is_undo_requested:
+        if self._is_ending or journal.is_undo_requested and not self._has_moved_on():
             return False
         is_stopping = self._stops and journal.is_cancel_requested
         faulty = [entry for entry in journal.faulty.values()
                   if entry.step is not None and not entry.is_stopped
-                  and (entry.result or {}).get("state") == "uncertain"
+                  and (entry.is_troubled or (entry.result or {}).get("state") == "uncertain")
                   and (entry.step._is_shielded or not is_stopping)]
         if faulty:
             self._repair = self.failures.describe_bugs(faulty, journal.entries.values())
-            problem = "an unknown outcome" if faulty[0].is_unknown else "a bug"
-            self._stick(f"{faulty[0]} has {problem}: {(faulty[0].result or {})['error']}")
+            first, result = faulty[0], faulty[0].result or {}
+            problem = ("not succeeded" if result.get("threw")
+                       else "an unknown outcome" if first.is_unknown else "a bug")
+            self._stick(f"{first} has {problem}: {result['error']}")
         return bool(faulty)
+
+    def end_stuck_at(self, step: LiveStep[Any]) -> NoReturn:
+        """For a step that undoes or cleans up, which `resume` then repeats."""
+        self._is_undoing = True
+        self._repair = {"steps": [step._entry.number], "caught": False}
+        problem = (step._entry.result or {}).get("error", "it was stopped")
+        self._stick(f"{step} has not succeeded: {problem}")
+        raise Ended
 
     def stick(self, problem: str, place: str = "") -> None:
         """The place is the calling line of the user's code, unless it is given."""
@@ -552,7 +658,7 @@ class Function:
                 advice = (f"that step was started to handle {bug}, and may have undone earlier "
                           "steps; keep it in the code for this run, or terminate the run")
             elif self._task_order.may_differ:
-                advice = f"if the code is unchanged: {self._task_order.advice}"
+                advice = f"if the code is unchanged: {ORDER_ADVICE}"
             self._stick(f"the code differs from the journal: {difference}; {advice}")
 
     # Resuming.
@@ -564,9 +670,9 @@ class Function:
             if (self._deliveries, self._steps) < point[:2]:
                 return
             if point.undoes:
-                self._must_undo, self._may_stick = True, False
+                self._must_undo, self._may_stick = not self.has_rules_8, False
             if point.stops and not self._is_cancelled and not self._is_undoing:
-                self._must_undo = True
+                self._must_undo = not self.has_rules_8
                 self._stop()
 
     def _is_undone_instead(self) -> bool:
@@ -574,7 +680,12 @@ class Function:
         if self.has_diverged or self._is_undoing:
             return False
         self._pass_resume_points()
-        return not self._may_stick
+        return not self._may_stick and not self._has_moved_on()
+
+    def _has_moved_on(self) -> bool:
+        """Since that cancellation. It has then entered a shield, which may have shipped."""
+        return self.has_rules_8 and not any(point.undoes and point.steps == self._steps
+                                            for point in self._journal.resume_points)
 
     # Cancellation.
 
@@ -598,7 +709,7 @@ class Function:
                 self._wake(step)
                 continue
             self._in_flight.add(step)
-            self._arrivals.watch(step, lambda _: None)
+            self._arrivals.watch(step, self._given_up.note_drained)
             self._cancel_attempts(entry)
 
     def _stop_remaining_effects(self) -> None:
@@ -612,12 +723,11 @@ class Function:
 
     def cancel_step(self, step: LiveStep[Any]) -> None:
         if self._is_running() and step._entry.number and not step._is_given_up:
-            step._is_given_up = True
-            self._given_up.append(step)
+            self._given_up.note_cancelled(step)
             self._cancelling.append(step._entry)
 
     def give_up(self, awaited: object) -> None:
-        """The task that awaited this was cancelled. Steps outlast the function's end, though."""
+        """The task that awaited this was cancelled. At the function's end, `_undo` decides."""
         if isinstance(awaited, LiveStep) and awaited._is_from_w_step and not self._is_ending:
             self.cancel_step(awaited)
 
@@ -641,7 +751,7 @@ class Function:
 
     def note_cancelled_child(self, entry: Entry) -> None:
         """The function reads the outcome of a child that was pending at the cancellation."""
-        self._has_lost_work |= entry.position > self._journal.cancel_position
+        self._has_cut_child |= entry.position > self._journal.cancel_position
 
     def _is_refused(self) -> bool:
         self._pass_resume_points()
@@ -649,6 +759,7 @@ class Function:
 
     def _refuse_if_cancelled(self) -> None:
         if self._is_refused() and (error := self._cancelled_error(None)):
+            self.receipts.note_read(None, error)
             raise error
 
     def _cancelled_error(self, step: LiveStep[Any] | None) -> RunCancelled | None:
@@ -674,10 +785,18 @@ class Function:
         """Once the other branches have seen the outcomes of all steps in flight."""
         future = self._loop.create_future()
         self._cancel_later(step, future)
-        yield from future
+        yield from future.__await__()
 
     def shielded(self) -> AbstractContextManager[None]:
         return self._loop.shielded() if self._is_running() else nullcontext()
+
+    def stick_in_shield(self, task: Task) -> None:
+        """A RunCancelled in this task's shield would undo what the shield has shipped."""
+        if self.has_rules_8 and not self._is_ending and (self._is_in_shield or task.is_in_shield):
+            self.stick(_OUTSIDE_SHIELD)
+            if self.end and self.is_stuck:  # Another task's step may hide the shield from the node.
+                self.end["can_undo"] = False
+            raise Ended
 
     # Waits.
 
@@ -711,7 +830,7 @@ class Function:
             yield
         if ended := [step for step in steps if step._is_delivered or is_race and step._order]:
             return min(ended, key=lambda step: step._order)
-        future = self._loop.create_future()
+        future = Future(self._loop)
 
         def wake(step: LiveStep[Any]) -> None:
             if not future.done():
@@ -738,9 +857,12 @@ class Function:
 
     @types.coroutine
     def race(self, steps: Sequence[LiveStep[Any]]) -> Generator[Any, None, LiveStep[Any]]:
+        for step in steps:
+            self.receipts.note_wait(step)
         winner = yield from self.wait(steps, is_race=True)
         if winner._ends_with_cancellation():
             yield from self.raise_cancelled(winner)
+        self.receipts.note_read(winner, WON)
         return winner
 
     def start_timer(self, delay_ms: int, ring: Callable[[], None],
@@ -748,8 +870,10 @@ class Function:
         step = self.sleep("deadline" if sleeper is None else "", timedelta(milliseconds=delay_ms))
 
         def wake(_: object) -> None:
-            if sleeper is not None and step._is_cancelled:
+            if sleeper is not None and (step._is_cancelled or step._is_troubled):
                 self._cancel_later(step, sleeper)
+            elif self.has_rules_8 and self._in_flight and not step._is_shielded:
+                self._overdue.append(ring)  # A cancelled run's waits get their real outcomes.
             else:
                 ring()
 
@@ -778,8 +902,11 @@ class Function:
             step = self.step_type(self, Entry({**record, "step": 0}, 0), result)
             step._is_cancelled = step._is_delivered = True
             step._order = next(self._orders)
-            self._has_lost_work |= is_running
+            self._has_refused |= is_running and not (self.has_rules_8 and only_waits(record))
             return step
+        if self._is_where_undoing_began(is_waiting=False):
+            self._undo_instead()
+            raise Ended
         journal = self._journal
         number = record["step"] = self._steps + 1
         if isinstance(error := sys.exc_info()[1], Exception):
@@ -805,6 +932,8 @@ class Function:
         step._is_shielded = is_shielded.get()
         if not is_deadline(record):
             self._is_in_shield = step._is_shielded
+            if isinstance(task := asyncio.current_task(), Task):
+                task.is_in_shield = step._is_shielded
         if record["do"] == "send":
             del journal.entries[number]
         return step
@@ -843,7 +972,12 @@ class Function:
         step = self.start_effect(record, result, lambda: self._plan(record, effect, result))
         step._is_from_w_step, step._rejects = True, effect.rejects
         step._is_at_most_once = effect.is_at_most_once
+        self._note_work(step)
         return step
+
+    def _note_work(self, step: LiveStep[Any]) -> None:
+        if self.has_rules_8 and step._entry.number:
+            self._given_up.note_start(step)
 
     def plan_undo(self, record: Record, effect: Effect) -> Plan:
         return self._plan(record, effect, results.IGNORED)
@@ -852,6 +986,8 @@ class Function:
         if mismatch := effect.mismatch():
             self.end_stuck(f"the arguments of step {self._steps + 1} ({label(record)}) do not "
                            f"fit: {mismatch}")
+        if not self.has_rules_8:
+            result = result._replace(encode=unstored.unchecked()(result.encode))
         return Plan(effect.saved(), result, variables_for_attempts(), self._now_ms())
 
     def start_effect(self, record: Record, result: Codec, make_plan: Callable[[], Plan],
@@ -880,6 +1016,8 @@ class Function:
         if command.kind == "send" and self._is_running():
             self._refuse_if_cancelled()
         step = self.start_command(command, record)
+        if command.kind != "send" and not command.is_read:
+            self._note_work(step)
         if command.kind == "child" and self._journal.is_strict and step._entry.number:
             self._undos.append(undo.Undo(step, None, False))
         return step
@@ -891,7 +1029,21 @@ class Function:
                 and (problem := validation.check_message(command.handler, record["params"]))):
             self.end_stuck(f"the arguments of step {self._steps + 1} ({label(record)}) are "
                            f"invalid: {problem}")
+        run = self.workflow._app._workflows.get(command.type)
+        if run and command.handler and self._is_running() and not self._is_refused():
+            if command.signal is None:
+                self._check_sending(command.handler.message, command.args, command.kwargs)
+            else:
+                self._check_sending(run._signal, command.signal)
         return self.start(record, command.result)
+
+    def _check_sending(self, encode: Callable[..., object], *args: Any) -> None:
+        """A run cannot tell an input or signal of another run from JSON."""
+        if self.has_rules_8 and self._steps >= self._journal.recorded_steps:
+            try:
+                fresh_context().run(validators.sending, encode, *args)
+            except Mismatch as error:
+                self.end_stuck(str(error))
 
     def sleep(self, name: str, until: timedelta | datetime) -> LiveStep[None]:
         return self.start(records.sleep(name, until, self._clock()), VOID)

@@ -24,13 +24,21 @@ class ResumePoint(NamedTuple):
     undoes: bool  # It was cancelled while it was stuck.
 
 
+class UndoPoint(NamedTuple):
+    """The place at which the undoing of a failed function began, under rules 8."""
+
+    deliveries: int
+    steps: int
+    error: str
+
+
 class Entry:
     """The facts about one step."""
 
     __slots__ = ("number", "record", "began_ms", "result", "position", "delivery", "step", "plan",
                  "execution", "is_ready", "attempts", "timeouts", "is_lost", "ran_before", "error",
                  "new_keys", "is_stopped", "rejection", "queued_at_ms", "queued_for_ms",
-                 "must_not_begin", "key_basis", "is_new", "is_unknown")
+                 "must_not_begin", "key_basis", "is_new", "is_unknown", "is_troubled")
 
     def __init__(self, record: Record, time_ms: int) -> None:
         self.number: int = record["step"]
@@ -59,6 +67,7 @@ class Entry:
         self.is_lost = False  # Its last attempt, by an earlier owner.
         self.error = ""
         self.is_unknown = False  # It is among `Journal.faulty`, but has no bug.
+        self.is_troubled = False  # Under rules 8, it is among `Journal.faulty` for any reason.
         self.rejection: Record | None = None  # The class and fields of its final exception.
 
     def end_wait(self, time_ms: int) -> None:
@@ -111,14 +120,18 @@ def _cause_of(failure: Record) -> str:
 class Journal:
     def __init__(self, history: list[Record]) -> None:
         self.start = history[0]
-        self.is_strict = bool(self.start.get("strict"))
+        # Any other journal has one of the earlier rules: "interrupt", "stop" or plain "strict".
+        self.has_rules_8 = self.start.get("rules") == 8
+        self.is_strict = self.has_rules_8 or bool(self.start.get("strict"))
         self.has_ended = bool(self.start.get("has_ended"))  # Before this owner took the run.
         self.cancel_position = 0  # Among the arrivals; 0 without a cancellation.
-        self.is_undo_requested = False
+        self.is_undo_requested = False  # It is undone where it would be stuck.
+        self.is_undo_demanded = False  # It is also undone if its function returns.
         self.faulty: dict[int, Entry] = {}  # Steps that need an operator, until their `repeat`.
         # The undo steps that children have made needless: the steps so far, and the child's.
         self.skipped: set[tuple[int, int]] = set()
         self.resume_points: list[ResumePoint] = []
+        self.undone_at: UndoPoint | None = None
         self.last_resume: Record | None = None  # Until a function has continued after it.
         self.time_reads = 0  # Of a stuck function, since its last step or delivery.
         self.reported: set[int] = set()  # Cancelled steps that have become dead letters.
@@ -161,7 +174,11 @@ class Journal:
                 if record["kind"] == "cancel":
                     self.cancel_position = self.cancel_position or record["position"]
                 self.is_undo_requested |= bool(record.get("undoes"))
+                self.is_undo_demanded |= bool(
+                    record.get("demanded" if self.has_rules_8 else "undoes"))
                 if record["kind"] == "resume":
+                    if (self.last_resume or {}).get("undoes"):  # No function has seen that one.
+                        record = {**record, "undoes": True}
                     self.last_resume = record
             case "options":
                 self.is_new = False
@@ -195,6 +212,8 @@ class Journal:
             entry.result, entry.position = record, self._arrive()
             if self.is_strict and (entry.record["do"], record["state"]) == ("call", "uncertain"):
                 self._note_options({"unknown": entry.number})
+            elif self.has_rules_8 and record.get("threw") and entry.record["do"] != "send":
+                self._note_options({"faulty": entry.number})
         elif kind == "attempt":
             entry.count_attempt(record["time_ms"])
             entry.is_lost = True
@@ -221,12 +240,14 @@ class Journal:
         elif "resumed" in options:
             self.resume_points.append(ResumePoint(*options["resumed"]))
             self.last_resume = None
+        elif "undone_at" in options:
+            self.undone_at = options["undone_at"] and UndoPoint(*options["undone_at"])
         elif "reported" in options:
             self.reported.add(options["reported"])
         elif "faulty" in options or "unknown" in options:
             if entry := self.entries.get(options.get("faulty") or options["unknown"]):
                 self.faulty[entry.number] = entry
-                entry.is_unknown = "unknown" in options
+                entry.is_unknown, entry.is_troubled = "unknown" in options, self.has_rules_8
         elif "skipped" in options:
             self.skipped.add((options["skipped"], options["child"]))
         elif "python_3_12" in options:
@@ -243,12 +264,17 @@ class Journal:
         self._note_options(options)
         self.write({"kind": "options", "text": to_json(options).decode()})
 
+    def set_undone_at(self, point: UndoPoint | None) -> None:
+        if not self.has_ended:
+            self.set_options(undone_at=point and list(point))
+
     def record_resume(self, has_stop_rule: bool) -> None:
         """Before a replay. A journal that went on without this record replays as it always has."""
         if resume := self.last_resume:
+            undoes = bool(resume.get("undoes")) if self.has_rules_8 else self.is_undo_requested
             self.set_options(resumed=list(ResumePoint(
                 len(self.deliveries), self.recorded_steps, self.time_reads, resume["time_ms"],
-                has_stop_rule and self.is_cancel_requested, self.is_undo_requested)))
+                has_stop_rule and self.is_cancel_requested, undoes)))
 
     def take(self, number: int) -> Record | None:
         """Removes a signal or notice from those that await delivery."""

@@ -4,18 +4,24 @@ import asyncio
 import contextlib
 import contextvars
 import inspect
+import sys
 import weakref
 from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
+from types import FrameType
 from typing import TYPE_CHECKING, Any, NoReturn, Protocol
 
 from ..._errors import locate
+from ..context import Workflow
+from .receipts import Observed, Receipts, observe_gathering
+from .steps import LiveStep
 
 ONLY_STEPS = "a workflow can await only its own steps; use w.step for I/O"
 is_shielded = contextvars.ContextVar("troupe.is_shielded", default=False)
 # More than any nesting of `finally` needs. A loop around a bare `except` would go on forever.
 _UNWINDS_MAX = 100
 _ROUNDS_MAX = 100_000
+_RELAYS = (LiveStep.within.__code__, Workflow.race.__code__)
 _END_SLEEP: Any = getattr(asyncio.futures, "_set_result_unless_cancelled")
 
 
@@ -29,6 +35,7 @@ class Owner(Protocol):
     def crash(self, error: BaseException) -> None: ...
     def note_task(self, work: Any) -> None: ...
     def give_up(self, awaited: object) -> None: ...
+    def stick_in_shield(self, task: "Task") -> None: ...
 
     def start_timer(self, delay_ms: int, ring: Callable[[], None],
                     sleeper: "asyncio.Future[Any] | None") -> Callable[[], None]:
@@ -46,13 +53,18 @@ class Future(asyncio.Future[Any]):
         return self._number
 
 
-class Task(asyncio.Task[Any]):
+class _ObservedFuture(Observed, Future):
+    pass
+
+
+class Task(Observed, asyncio.Task[Any]):
     def __init__(self, loop: "RunLoop", work: Coroutine[Any, Any, Any], **options: Any) -> None:
         number = loop.next_number()
         self.shields = 0
         self.wrapped: object = None  # What it awaits, if it was not given a coroutine.
         self.is_awaited = False
         self.is_cancel_deferred = False
+        self.is_in_shield = False  # Its last step is shielded.
         # asyncio's weak set of all tasks keeps the hash that it sees now. All runs use the same
         # numbers, which would collide there.
         self._number = object.__hash__(self)
@@ -60,16 +72,14 @@ class Task(asyncio.Task[Any]):
         if loop.hides_tasks:
             asyncio._unregister_task(self)
         self._number = number
-        # It has just scheduled its start. `get_context` needs Python 3.12.
-        self.variables: contextvars.Context = getattr(loop._ready[-1], "_context")
         self._log_destroy_pending = False
 
     def __hash__(self) -> int:
         return self._number
 
-    def add_done_callback(self, callback: Any, /, **options: Any) -> None:
+    def _note_callback_of(self, caller: FrameType) -> None:
         self.is_awaited = True
-        super().add_done_callback(callback, **options)
+        super()._note_callback_of(caller)
 
     def cancel(self, msg: Any = None) -> bool:
         """A task group or timeout around a shielded scope waits for that scope's end."""
@@ -105,6 +115,17 @@ def _wrapped_by(work: Any) -> object:
     return frame.f_locals.get("awaitable") if frame.f_globals is vars(asyncio.tasks) else None
 
 
+def _is_relay(work: Any) -> bool:
+    """Whether a task would only wait for steps or futures, and run none of the user's code."""
+    frame = getattr(work, "cr_frame", None) or getattr(work, "gi_frame", None)
+    if frame is None:
+        return isinstance(work, (LiveStep, asyncio.Future))
+    if frame.f_globals is not vars(asyncio.tasks):
+        return frame.f_code in _RELAYS
+    return all(_is_relay(frame.f_locals[name]) for name in ("awaitable", "fut")
+               if name in frame.f_locals)
+
+
 if TYPE_CHECKING:
     _EventLoop = Any  # The end of this file defines the methods that are forbidden.
 else:
@@ -112,8 +133,9 @@ else:
 
 
 class RunLoop(_EventLoop):  # type: ignore[misc]
-    def __init__(self, owner: Owner) -> None:
+    def __init__(self, owner: Owner, receipts: Receipts) -> None:
         self.is_open = True
+        self.receipts = receipts
         self.tasks: dict[Task, None] = {}  # The unfinished ones, in order.
         self.most_tasks = 0  # That were unfinished at once.
         self.hides_tasks = False  # From `asyncio.all_tasks`.
@@ -163,7 +185,7 @@ class RunLoop(_EventLoop):  # type: ignore[misc]
                 work: Any = task.get_coro()
                 with contextlib.suppress(BaseException):
                     for _ in range(_UNWINDS_MAX if getattr(work, "cr_frame", None) else 0):
-                        task.variables.run(work.throw, Ended())
+                        task.get_context().run(work.throw, Ended())
                 if self.on_unwound:
                     self.on_unwound(task)
         finally:
@@ -189,23 +211,29 @@ class RunLoop(_EventLoop):  # type: ignore[misc]
             task.is_cancel_deferred = False
             raise asyncio.CancelledError
 
+    def check_shield(self, task: Task) -> None:
+        """For a task that is about to get the function's first RunCancelled."""
+        if is_shielded.get():
+            self._owner.stick_in_shield(task)
+
     def create_future(self) -> Future:
-        return Future(self)
+        return _ObservedFuture(self)
 
     def create_task(self, coro: Any, **options: Any) -> Task:
         if self.tasks:
             self._owner.note_task(coro)
-        wrapped = _wrapped_by(coro)
+        wrapped, is_relay = _wrapped_by(coro), _is_relay(coro)
         if not inspect.iscoroutine(coro):  # Such as a step.
             coro = _result_of(coro)
-        # Each version of Python has other options, and an eager start would only change the order.
+        # An eager start would only change the order.
         task = Task(self, coro, **{name: value for name, value in options.items()
                                    if value is not None and name != "eager_start"})
         self.tasks[task] = None
         self.most_tasks = max(self.most_tasks, len(self.tasks))
         task.wrapped = wrapped
-        task.add_done_callback(self._forget)
-        task.is_awaited = False
+        if is_relay:
+            task.become_relay([] if wrapped is None else [wrapped])
+        asyncio.Task.add_done_callback(task, self._forget)
         return task
 
     def _forget(self, task: Any) -> None:
@@ -252,6 +280,7 @@ class RunLoop(_EventLoop):  # type: ignore[misc]
             self._owner.crash(context["exception"])
 
     def get_debug(self) -> bool:
+        observe_gathering(sys._getframe(1))
         return False
 
     def is_running(self) -> bool:

@@ -7,12 +7,14 @@ from typing import Any, NoReturn, Protocol, TypeVar
 
 from pydantic_core import from_json
 
-from ..._errors import DETAILS, RunCancelled, StepFailed, StepTimeout, StepUncertain
+from ..._errors import (DETAILS, EarlierStepTimeout, RunCancelled, StepFailed, StepTimeout,
+                        StepUncertain)
 from ..._values.codecs import Codec
 from .. import rejects
 from ..steps import FunctionStep, UndoRequest
 from . import reject_classes
 from .journal import Entry, only_waits
+from .receipts import Receipts, is_returned_by_wait
 from .records import is_positional
 
 T = TypeVar("T", covariant=True)
@@ -23,6 +25,12 @@ Watcher = Callable[[Any], object]
 class Owner(Protocol):
     """What a step needs from the function that has started it."""
 
+    receipts: Receipts
+
+    @property
+    def has_rules_8(self) -> bool: ...
+    @property
+    def is_cancelled(self) -> bool: ...
     def wait(self, steps: "Sequence[LiveStep[Any]]", is_race: bool = False) -> Any: ...
     def watch(self, step: "LiveStep[Any]", watcher: Watcher) -> None: ...
     def unwatch(self, step: "LiveStep[Any]", watcher: Watcher) -> None: ...
@@ -54,8 +62,10 @@ class LiveStep(FunctionStep[T]):
         self._has_raised = False
         self._rejects: rejects.Classes = ()
         self._undos = 0  # Its undo and cleanup steps.
-        self._is_given_up = False  # The function has cancelled it.
+        self._is_given_up = False  # The function has cancelled it, or has ended without it.
         self._was_read = False  # A wait has returned its value.
+        self._is_awaited = False  # This and the next count only under rules 8.
+        self._is_received = False  # The function has got its outcome, and may rely on it.
         self._leaves_rejection_unread = False  # A race reads only its other outcomes.
         self._watchers: list[Watcher] = []
 
@@ -66,6 +76,7 @@ class LiveStep(FunctionStep[T]):
         return self._entry.number
 
     def __await__(self) -> Generator[Any, None, T]:
+        self._function.receipts.note_wait(self)
         try:
             yield from self._function.wait([self])
         except asyncio.CancelledError:
@@ -76,10 +87,17 @@ class LiveStep(FunctionStep[T]):
         return self.result()
 
     async def within(self, timeout: timedelta) -> T:
+        self._function.receipts.note_wait(self)
         deadline = self._function.sleep("deadline", timeout)
         try:
-            if await self._function.wait([self, deadline]) is deadline:
-                raise StepTimeout(f"{self} took longer than {timeout}")
+            has_passed = await self._function.wait([self, deadline]) is deadline
+            # A step that the cancellation has stopped is about to give its real outcome.
+            if has_passed and not (self._function.has_rules_8 and self._is_cancelled
+                                   and not deadline._is_shielded):
+                if deadline._entry.is_troubled:  # It has not passed, and the run is cancelled.
+                    await deadline
+                kind = StepTimeout if self._function.has_rules_8 else EarlierStepTimeout
+                raise kind(f"{self} took longer than {timeout}")
         except asyncio.CancelledError:
             self._function.give_up(self)
             raise
@@ -101,7 +119,20 @@ class LiveStep(FunctionStep[T]):
 
     @property
     def _is_unwanted(self) -> bool:
-        return self._is_given_up and not self._was_read
+        is_read = self._is_received if self._function.has_rules_8 else self._was_read
+        return self._is_given_up and not is_read
+
+    @property
+    def _is_certain(self) -> bool:
+        """Whether the function can know if it has taken effect."""
+        return self._is_delivered and (
+            self._state == "completed" or self._is_rejected and not self._needs_undo)
+
+    @property
+    def _is_troubled(self) -> bool:
+        """Under rules 8, whether its outcome must not pass for a value or a rejection."""
+        return self._entry.is_troubled or (
+            self._entry.record["do"] == "child" and self._state == "abandoned")
 
     @property
     def _is_rejected(self) -> bool:
@@ -128,7 +159,9 @@ class LiveStep(FunctionStep[T]):
         return self._state == "uncertain" and self._is_effect
 
     def _ends_with_cancellation(self) -> bool:
-        return self._is_cancelled and self._is_delivered and (
+        if not self._is_delivered:
+            return False
+        return self._is_troubled and self._function.is_cancelled or self._is_cancelled and (
             only_waits(self._entry.record) or self._state in ("uncertain", "abandoned"))
 
     def _needs_only_peek(self) -> bool:
@@ -136,6 +169,7 @@ class LiveStep(FunctionStep[T]):
         if self._leaves_rejection_unread:
             return self._is_rejected
         return (self._races == len(self._watchers) and not self._is_cancelled
+                and not (self._is_troubled and self._function.is_cancelled)
                 and self._state in ("failed", "uncertain"))
 
     def _read(self) -> Any:
@@ -148,12 +182,15 @@ class LiveStep(FunctionStep[T]):
     # `asyncio.wait` uses these, as it does those of a future.
 
     def done(self) -> bool:
+        if self._is_delivered and is_returned_by_wait():
+            self._function.receipts.note_read(self, self._cancellation())
         return self._is_delivered
 
     def cancelled(self) -> bool:
         return False
 
     def add_done_callback(self, callback: Watcher) -> None:
+        self._function.receipts.note_wait(self)
         if self.done():
             asyncio.get_running_loop().call_soon(callback, self)
         else:
@@ -165,18 +202,21 @@ class LiveStep(FunctionStep[T]):
     def exception(self) -> Exception | None:
         if not self.done():
             raise asyncio.InvalidStateError(f"{self} has no result yet; await it")
-        if self._ends_with_cancellation():
-            return RunCancelled(CANCELLED)
-        if self._is_cancelled and self._entry.record["do"] == "child":
-            self._function.note_cancelled_child(self._entry)
-        if (error := self._error()) is not None:
-            self._function.note_error(error, self)
+        if (error := self._cancellation()) is None:
+            if self._is_cancelled and self._entry.record["do"] == "child":
+                self._function.note_cancelled_child(self._entry)
+            if (error := self._error()) is not None:
+                self._function.note_error(error, self)
+        self._function.receipts.note_read(self, error)
         return error
+
+    def _cancellation(self) -> Exception | None:
+        return RunCancelled(CANCELLED) if self._ends_with_cancellation() else None
 
     def _error(self) -> Exception | None:
         result = self._entry.result or {}
-        if self._state == "uncertain":
-            summary, _, details = result["error"].partition(DETAILS)
+        if self._state == "uncertain" or self._is_troubled:
+            summary, _, details = result.get("error", "it was stopped").partition(DETAILS)
             uncertain = StepUncertain(f"{self} has an unknown outcome: {summary}")
             uncertain._details = details
             return uncertain

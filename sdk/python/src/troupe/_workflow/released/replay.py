@@ -24,7 +24,7 @@ from typing import Any, NoReturn, TypeVar
 from pydantic_core import from_json
 
 from ..._definitions.workflows import WorkflowType
-from ..._errors import (Cancelled, Reject, StepFailed, StepTimeout, StepUncertain, bounded,
+from ..._errors import (Cancelled, EarlierStepTimeout, Reject, StepFailed, StepUncertain, bounded,
                         describe, locate, log, needs_live_runs)
 from ..._values.codecs import LOST, VOID, Codec, Mismatch, is_replaying, milliseconds, same, time_ms
 from .. import arguments
@@ -91,7 +91,7 @@ class Step(_steps.FunctionStep[T]):
         deadline = self._pass.sleep("deadline", timeout)
         try:
             if await self._pass.wait([self, deadline]) is deadline:
-                raise StepTimeout(f"{self} took longer than {timeout}")
+                raise EarlierStepTimeout(f"{self} took longer than {timeout}")
         finally:
             self._pass.abandon(deadline._entry)
         return await self
@@ -286,8 +286,8 @@ class Pass:
     def race(self, steps: Sequence[Step[Any]]) -> Awaitable[Step[Any]]:
         return self.wait(list(steps))
 
-    def restart(self, given: dict[str, Any]) -> NoReturn:
-        self.end(Outcome.RESTARTED, given)
+    def restart(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NoReturn:
+        self.end(Outcome.RESTARTED, self.workflow._input(args, kwargs))
 
     def sleep(self, name: str, until: timedelta | datetime) -> Step[None]:
         due = time_ms(until) if isinstance(until, datetime) else self._now_ms + milliseconds(until)

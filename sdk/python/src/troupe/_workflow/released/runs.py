@@ -43,7 +43,7 @@ class RunActor(RunFields):
             raise Reject(f"{self._name(c)} was started with another input; use another key")
 
     def signal(self, c: Context, kind: type, /, **_: Any) -> None:
-        codec = self._workflow._app._known.validating.struct(kind)
+        codec = self._workflow._app._known.receiving_signals.struct(kind)
         try:
             decoded = codec.decode(c._item["params"])
         except ValueError as error:

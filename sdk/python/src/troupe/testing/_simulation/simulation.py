@@ -6,9 +6,7 @@ import math
 import warnings
 from collections.abc import Callable
 from datetime import datetime, timedelta
-from typing import Any, TypeVar
-
-from typing_extensions import Self
+from typing import Any, Self, TypeVar
 
 from ..._app import App
 from ..._client.asynchronous import AsyncClient
@@ -260,4 +258,6 @@ class Simulation:
 
     def _describe_faults(self) -> list[str]:
         return ([f"node {node} is {how}" for node, how in self._broken_nodes]
-                + ([] if self._unpaused_workers() else ["no worker is running"]))
+                + ([] if self._unpaused_workers() else ["no worker is running"])
+                + [f"{actor} retries {handler}, which raises {problem}"
+                   for actor, (handler, problem) in list(self._stage.throwing.items())[:3]])
