@@ -79,7 +79,7 @@ class result_reader {
   result_reader(const schema& active, const turn_id& id, fidelity detail)
       : active_(active),
         id_(id),
-        type_(checked(find_actor(active, id.basis.actor.type))),
+        type_(*checked(find_actor(active, id.basis.actor.type))),
         detail_(detail) {}
 
   [[nodiscard]] item_result read(const nlohmann::json& value, std::size_t index) const {
@@ -128,14 +128,14 @@ class result_reader {
 
  private:
   template <class T>
-  static const T& checked(raft::expected<const T*, error> found) {
+  static const T* checked(raft::expected<const T*, error> found) {
     if (!found) throw bad_member{std::move(found).error()};
-    return **found;
+    return *found;
   }
 
   [[nodiscard]] const schema_handler& handler_of(std::string_view type,
                                                  std::string_view name) const {
-    return checked(find_handler(active_, type, name));
+    return *checked(find_handler(active_, type, name));
   }
 
   static error_code code_in(const json_object& in) {
@@ -209,7 +209,7 @@ class result_reader {
 
   [[nodiscard]] worker_action row_action_in(const json_object& in, const std::string& verb) const {
     worker_action out{.kind = action_kind::clear_table, .name = in.text("table")};
-    const auto& table = checked(find_table(active_, id_.basis.actor.type, out.name));
+    const auto& table = *checked(find_table(active_, id_.basis.actor.type, out.name));
     if (verb == "clear") {
       in.allow({"do", "table"});
       return out;
