@@ -43,7 +43,7 @@ backup_survey survey_for_backup(node& on, const placement::directory& state) {
     const auto runs = [&name = group.name](const auto& node) {
       return node.description.supported.contains(name);
     };
-    if (!group.is_shard() && !is_on_some_node(runs)) survey.unregistered.insert(group.name);
+    if (!group.is_placed() && !is_on_some_node(runs)) survey.unregistered.insert(group.name);
   }
   const auto& parts = on.inside();
   for (const auto& group : parts.stored->unregistered()) {

@@ -74,7 +74,7 @@ class rescue_run {
     }
     // This node may only now have learned of some, and not have started them yet.
     for (const auto& [id, group] : state.groups) {
-      if (group.is_shard() && parts.apps->find(group.app)) facts.expected.insert(group.name);
+      if (group.is_placed() && parts.apps->find(group.app)) facts.expected.insert(group.name);
     }
   }
 

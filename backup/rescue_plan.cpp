@@ -57,7 +57,7 @@ cluster_remains find_remains(const placement::directory& state,
   for (const auto& [id, record] : state.groups) {
     if (const auto found = by_id.extract(id)) {
       remains.known.emplace(record.name, std::move(found.mapped()));
-    } else if (record.is_shard()) {
+    } else if (record.is_placed()) {
       remains.without_survivors.emplace(record.name, record.possible_voters);
     }
   }

@@ -289,7 +289,7 @@ raft::expected<placed_groups, error> restorer::admit(
     const auto runs_app = [&cluster, &app = group.app](const auto& node) {
       return node.second.has_app(cluster->apps.at(app));
     };
-    if (is_placed && group.is_shard() && std::ranges::any_of(cluster->nodes, runs_app)) {
+    if (is_placed && group.is_placed() && std::ranges::any_of(cluster->nodes, runs_app)) {
       known.groups.emplace_back().name = group.name;
     }
   }

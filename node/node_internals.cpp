@@ -32,7 +32,7 @@
 #include "groups/processing/processor_host.hpp"
 #include "groups/replicas/content_checker.hpp"
 #include "groups/replicas/replica_watch.hpp"
-#include "groups/tables/turn_line.hpp"
+#include "groups/tables/batch_limiter.hpp"
 #include "groups/time/node_clock.hpp"
 #include "node/cluster_actors.hpp"
 #include "persistence/wording.hpp"
@@ -148,9 +148,10 @@ std::optional<start_failure> node::internals::start() {
   if (simulator_ != nullptr) {
     simulator_->configure(config_);
     // Work takes no virtual time, so a simulated node always counts as busy.
-    turns = std::make_shared<groups::turn_line>(simulated_places, [] { return 1.0; });
+    turns = std::make_shared<groups::batch_limiter>(simulated_places, [] { return 1.0; });
   } else {
-    turns = std::make_shared<groups::turn_line>(places_per_thread * threads, actors::thread_load);
+    turns =
+        std::make_shared<groups::batch_limiter>(places_per_thread * threads, actors::thread_load);
     actors::install_doorbell(io);
     actors::install_client_loops(io, threads);
     actors::run_on(config_, io, threads);

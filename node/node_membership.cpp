@@ -98,11 +98,11 @@ class node_change : public std::enable_shared_from_this<node_change> {
     const bool is_paused = state.mode == placement::placement_mode::paused;
     for (const auto& [id, group] : state.groups) {
       const bool needs_node =
-          group.is_shard() ? group.counts_on(id_) : placement::has(group.possible_voters, id_);
+          group.is_placed() ? group.counts_on(id_) : placement::has(group.possible_voters, id_);
       if (needs_node && groups_left_++ == 0) first_left_ = group.name;
       // A move that has begun finishes during a pause.
       const bool needs_move =
-          group.is_shard() ? group.desired.contains(id_) : group.desired.is_voter(id_);
+          group.is_placed() ? group.desired.contains(id_) : group.desired.is_voter(id_);
       waits_for_resume_ = waits_for_resume_ || (is_paused && needs_move);
     }
   }
@@ -197,7 +197,7 @@ error check_no_unregistered(node& via, raft::node_id id, const std::set<std::str
   }
   parts.cluster->read([&](const placement::directory& state) {
     for (const auto& [group_id, group] : state.groups) {
-      if (group.is_shard()) owners.insert(group.app);
+      if (group.is_placed()) owners.insert(group.app);
     }
     std::erase_if(owners, [&](const std::string& owner) {
       const auto* const app = placement::lookup(state.apps, owner);

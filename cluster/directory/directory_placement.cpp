@@ -135,7 +135,7 @@ class directory_placement final : public group_placement {
     directory_->read([&](const placement::directory& state) {
       const auto* group = placement::lookup(state.groups, id);
       has_moved = state.mode != placement::placement_mode::disabled && group != nullptr &&
-                  group->is_shard() && group->generation > recorded && !group->counts_on(node);
+                  group->is_placed() && group->generation > recorded && !group->counts_on(node);
     });
     return has_moved;
   }

@@ -63,9 +63,9 @@ std::optional<raft::configuration> members_to_record(const placement::directory&
                                                      const raft::configuration& peers) {
   // A shard cannot follow itself, so a cluster without another group has no members to record.
   const auto* record = placement::lookup(state.groups, reference);
-  if (record == nullptr || record->is_shard()) {
+  if (record == nullptr || record->is_placed()) {
     const auto is_plain = [](const auto& group) {
-      return !group.second.is_shard() && group.first != placement::directory_group;
+      return !group.second.is_placed() && group.first != placement::directory_group;
     };
     if (!state.has_members() || std::ranges::any_of(state.groups, is_plain)) return std::nullopt;
     return raft::configuration{};

@@ -35,7 +35,7 @@ void correct_plain_groups(const placement::directory& state, const actual_groups
     if (are_recorded(state, voters)) commands.emplace_back(adoption(id, name, std::move(voters)));
   }
   for (const auto& [id, group] : state.groups) {
-    if (group.is_shard() || actual.plain.contains(id) || actual.is_founded(id)) continue;
+    if (group.is_placed() || actual.plain.contains(id) || actual.is_founded(id)) continue;
     commands.emplace_back(placement::remove_group{id});
   }
 }

@@ -46,7 +46,7 @@ std::vector<std::string_view> placement_faults::of(const placement::group_record
   }
   std::vector<std::string_view> faults;
   // Any other group may have dropped a lost voter without a replacement.
-  const auto wanted = group.is_shard()
+  const auto wanted = group.is_placed()
                           ? state_->replicas_of(group.app)
                           : std::max(voters.size(), std::min<std::size_t>(3, state_->nodes.size()));
   if (up < wanted) faults.push_back(missing_replica_fault);

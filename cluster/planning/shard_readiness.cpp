@@ -93,7 +93,7 @@ void list_missing_apps(const cluster_parts& node, const placement::directory& st
 void list_missing_shards(const cluster_parts& node, const placement::directory& state,
                          std::vector<std::string>& missing) {
   for (const auto& [id, group] : state.groups) {
-    if (!group.is_shard() || node.groups->find(id)) continue;
+    if (!group.is_placed() || node.groups->find(id)) continue;
     const auto app = node.apps->find(group.app);
     if (app && app->shard_count == state.apps.at(group.app).shard_count &&
         is_needed(group, app, node.facts->self)) {

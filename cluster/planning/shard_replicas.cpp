@@ -72,7 +72,7 @@ group_ids shard_replicas::all() const {
     for (const auto& [id, group] : state.groups) {
       const bool is_ours = state.has_members() || group.counts_on(node_.self) ||
                            group.retiring.contains(node_.self);
-      if (group.is_shard() && is_ours) ids.insert(id);
+      if (group.is_placed() && is_ours) ids.insert(id);
     }
     for (const auto& [id, closing] : state.closing) ids.insert(id);
   });
@@ -153,7 +153,8 @@ group_ids shard_replicas::missing() const {
   group_ids ids;
   node_.host->read_directory([&](const placement::directory& state) {
     for (const auto& [id, group] : state.groups) {
-      if (group.is_shard() && group.counts_on(node_.self) && !running_.contains(id)) ids.insert(id);
+      if (group.is_placed() && group.counts_on(node_.self) && !running_.contains(id))
+        ids.insert(id);
     }
   });
   return ids;

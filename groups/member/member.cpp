@@ -126,7 +126,7 @@ void member::install(const raft::install_snapshot& snapshot) {
   stop_replicators();
   replica_.core.reset();
   if (replica_.entry) replica_.entry->set_serves(group_entry::service::none);
-  turn_.forget();
+  permit_.forget();
   time_.forget();
   close_batch();
   postpone_collected();
@@ -324,7 +324,7 @@ void member::flush(clock::time_point now) {
     if (!handle_output(now)) return;
   } while (!writes_.wait(core(), !traced_.empty()));
 
-  turn_.update(core().commit(), waits, now);
+  permit_.update(core().commit(), waits, now);
   if (waits && !waits_for_turn(now)) flush_soon();  // this flush has committed the last batch
   follow_read_lag(now);
   agreement_.flushed();
@@ -357,7 +357,7 @@ void member::campaign_if_due(clock::time_point now) {
 // ---- requests ----------------------------------------------------------------------------------
 
 /// Every other group may depend on the directory, so it does not wait behind them.
-turn_line* member::line() const {
+batch_limiter* member::limiter() const {
   return replica_.spec.name == codec::directory_group_name ? nullptr : replica_.node.turns.get();
 }
 
@@ -369,7 +369,7 @@ void member::flush_soon() const {
 bool member::waits_for_turn(clock::time_point now) {
   const bool has_proposals = open_ || !proposals_.empty();
   return has_proposals && replica_.leads() && !membership_.is_fenced() &&
-         !turn_.may_propose(core().commit(), now);
+         !permit_.may_propose(core().commit(), now);
 }
 
 void member::close_batch() {
@@ -458,7 +458,7 @@ void member::accept(std::vector<propose_request>& batch, const raft::proposed& a
     expected.proposals.push_back({r.deadline, std::move(r.done)});
   }
   proposal_times_.taken(at.last, batch.size(), oldest, now);
-  turn_.proposed(at.first, at.last, now);
+  permit_.proposed(at.first, at.last, now);
   send_direct(replica_.fsm_caller, std::move(expected));
 }
 
@@ -579,7 +579,7 @@ void member::role_changed(const raft::soft_state& soft, clock::time_point now) {
     stop_replicators();
     snapshots_.stop_sending();
     proposal_times_.forget();
-    turn_.forget();
+    permit_.forget();
     time_.forget();
   }
   if (!soft.leader.is_none()) leader_found(soft.leader);
@@ -722,7 +722,7 @@ void member::set_timer(clock::time_point now) {
   wake_by(std::min({core_due, candidacy_.next(), status_.next_deadline(now), start_.next_deadline(),
                     membership_.joining_until().value_or(clock::time_point::max()),
                     lag_.next_deadline(), changes_.next_deadline(ticks_->after(1)),
-                    turn_.next_deadline()}));
+                    permit_.next_deadline()}));
 }
 
 /// Only an earlier deadline is sent to the timer. Each heartbeat moves the election deadline back,

@@ -13,10 +13,10 @@
 #include <vector>
 
 #include "actors/election_timer.hpp"
+#include "groups/member/batch_permit.hpp"
 #include "groups/member/candidacy.hpp"
 #include "groups/member/cluster_agreement.hpp"
 #include "groups/member/group_time.hpp"
-#include "groups/member/group_turn.hpp"
 #include "groups/member/membership_changes.hpp"
 #include "groups/member/membership_watch.hpp"
 #include "groups/member/pending_reads.hpp"
@@ -109,7 +109,7 @@ class member {
 
   void publish_service();
   void campaign_if_due(clock::time_point now);
-  [[nodiscard]] turn_line* line() const;
+  [[nodiscard]] batch_limiter* limiter() const;
   void flush_soon() const;
   [[nodiscard]] bool waits_for_turn(clock::time_point now);
   void close_batch();
@@ -145,7 +145,7 @@ class member {
   std::vector<propose_request> proposals_;  ///< collected for the next flush
   std::shared_ptr<open_batch> open_;        ///< has later ones; may be null
   std::vector<query_request> queries_;      ///< collected for the next flush
-  group_turn turn_{line(), [this] { flush_soon(); }};
+  batch_permit permit_{limiter(), [this] { flush_soon(); }};
   pending_reads reads_;
   read_lag lag_{replica_.facts().election_timeout()};
   pending_writes writes_;

@@ -24,7 +24,7 @@
 namespace troupe::groups {
 
 class node_clock;
-class turn_line;
+class batch_limiter;
 
 /// What does not change while a node runs.
 struct node_facts {
@@ -77,7 +77,7 @@ struct node_parts {
   /// For the backend. None while the registry starts.
   std::shared_ptr<actors::published<forwarder_actor>> router =
       std::make_shared<actors::published<forwarder_actor>>();
-  std::shared_ptr<turn_line> turns;  ///< null: no group waits for a turn
+  std::shared_ptr<batch_limiter> turns;  ///< null: no group waits for a turn
   std::shared_ptr<node_clock> time;  ///< null only in tests without timed groups
   std::shared_ptr<role_list> roles = std::make_shared<role_list>();
   std::shared_ptr<node_figures> figures = std::make_shared<node_figures>();

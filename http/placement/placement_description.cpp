@@ -39,7 +39,7 @@ std::vector<const placement::group_record*> listed_groups(const placement::direc
   groups.reserve(state.groups.size());
   for (const auto& [id, group] : state.groups) groups.push_back(&group);
   std::ranges::sort(groups, {}, [](const placement::group_record* group) {
-    return std::tuple{std::string_view(group->app), group->is_shard() ? group->name.size() : 0,
+    return std::tuple{std::string_view(group->app), group->is_placed() ? group->name.size() : 0,
                       std::string_view(group->name)};
   });
   return groups;
@@ -65,7 +65,7 @@ json describe_placed_nodes(const cluster_survey& survey) {
   const auto& state = *survey.directory;
   std::map<raft::node_id, share> shares;
   for (const auto& [id, group] : state.groups) {
-    if (!group.is_shard()) continue;
+    if (!group.is_placed()) continue;
     const auto* report = lookup(survey.reports.groups, id);
     if (report != nullptr) ++shares[report->leader].leaders;
     for (const auto member : group.desired.members()) {
@@ -126,7 +126,7 @@ json describe_placed_group(const cluster_survey& survey, const placement_faults&
   // Leaders reconcile, and so report convergence, only once placement is enabled.
   const bool is_disabled = survey.directory->mode == placement::placement_mode::disabled;
   return {{"name", group.name},
-          {"app", group.is_shard() ? json(group.app) : json()},
+          {"app", group.is_placed() ? json(group.app) : json()},
           {"voters", ids_as_json(group.desired.voters)},
           {"learners", ids_as_json(group.desired.learners)},
           {"leaving", ids_as_json(group.leaving)},

@@ -31,7 +31,7 @@ void count_placement(const placement::directory& state, std::uint64_t now_ms,
   std::map<std::string_view, std::uint64_t> faulty;
   std::uint64_t oldest_ms = 0;
   for (const auto& [id, group] : state.groups) {
-    for (const auto member : group.desired.members()) shards[member] += group.is_shard() ? 1 : 0;
+    for (const auto member : group.desired.members()) shards[member] += group.is_placed() ? 1 : 0;
     for (const auto fault : faults.of(group)) ++faulty[fault];
     if (group.move) ++moves[name_of(group.move->reason)];
     oldest_ms = std::max(oldest_ms, health::move_age_ms(group, now_ms));

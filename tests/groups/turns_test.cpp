@@ -4,23 +4,23 @@
 #include <random>
 
 #include "group_fixture.hpp"
-#include "groups/member/group_turn.hpp"
+#include "groups/member/batch_permit.hpp"
 
 namespace turns_test {
 
 using namespace troupe;
 using namespace troupe::testing;
-using groups::group_turn;
-using groups::turn_line;
+using groups::batch_limiter;
+using groups::batch_permit;
 
 namespace {
 
 /// A leader that always has writes, and whose batches commit when the test says so.
 struct model_group {
-  explicit model_group(turn_line& line) : turn(&line, [this] { is_called = true; }) {}
+  explicit model_group(batch_limiter& line) : turn(&line, [this] { is_called = true; }) {}
 
   /// As a flush does. True if it has started a batch.
-  bool step(turn_line::time_point now) {
+  bool step(batch_limiter::time_point now) {
     is_called = false;
     const bool may = turn.may_propose(commit, now);
     if (may) {
@@ -30,7 +30,7 @@ struct model_group {
     turn.update(commit, !may, now);
     return may;
   }
-  bool commit_and_step(turn_line::time_point now) {
+  bool commit_and_step(batch_limiter::time_point now) {
     commit = last;
     return step(now);
   }
@@ -39,7 +39,7 @@ struct model_group {
   bool is_called = false;
   raft::log_index last;
   raft::log_index commit;
-  group_turn turn;
+  batch_permit turn;
 };
 
 struct model_node {
@@ -53,15 +53,15 @@ struct model_node {
   }
 
   double load = 1;
-  turn_line::time_point now{1h};
-  turn_line line;
+  batch_limiter::time_point now{1h};
+  batch_limiter line;
   std::deque<model_group> all;
 };
 
 /// A leader that has just committed two writes, on a node whose only place the test holds.
 struct waiting_leader : scripted_group {
   waiting_leader() {
-    node.turns = std::make_shared<turn_line>(1, [] { return 1.0; });
+    node.turns = std::make_shared<batch_limiter>(1, [] { return 1.0; });
     start();
     term = lead();
     propose("first");
@@ -86,7 +86,7 @@ struct waiting_leader : scripted_group {
     return is_sent;
   }
 
-  turn_line::ticket other{[] {}};
+  batch_limiter::ticket other{[] {}};
   groups::newest_batch newest;
   raft::term term;
   raft::log_index last;
@@ -125,9 +125,9 @@ TEST_CASE("a quiet group does not wait, and no group waits for longer than the l
   single.writes = 1;
   for (int i = 0; i < 3; ++i) CHECK(single.commit_and_step(n.now));
   auto& waiting = n.all[1];
-  CHECK_FALSE(waiting.step(n.now + group_turn::wait_max - 1ms));
-  CHECK(waiting.turn.next_deadline() == n.now + group_turn::wait_max);
-  CHECK(waiting.step(n.now + group_turn::wait_max));
+  CHECK_FALSE(waiting.step(n.now + batch_permit::wait_max - 1ms));
+  CHECK(waiting.turn.next_deadline() == n.now + batch_permit::wait_max);
+  CHECK(waiting.step(n.now + batch_permit::wait_max));
 }
 
 TEST_CASE("a group that cannot commit loses its place, and gets no other") {
@@ -191,7 +191,7 @@ TEST_CASE("whatever groups do, no place is lost and no wait exceeds the limit") 
     auto& g = n.all[random() % n.all.size()];
     if (random() % 50 == 0) g.turn.forget();
     if (random() % 3 == 0) g.commit = g.last;
-    if (!g.step(n.now)) REQUIRE(g.turn.next_deadline() - n.now <= group_turn::wait_max);
+    if (!g.step(n.now)) REQUIRE(g.turn.next_deadline() - n.now <= batch_permit::wait_max);
   }
   n.all.clear();
   n.load = 1;
@@ -226,7 +226,7 @@ TEST_CASE("writes join a waiting group's batch without a message, and keep their
 TEST_CASE("a waiting group wakes by itself at the limit") {
   waiting_leader g;
   g.add("a");
-  g.t.pass(group_turn::wait_max - 20ms);
+  g.t.pass(batch_permit::wait_max - 20ms);
   CHECK(g.status().core.last == g.last);
   g.t.pass(40ms);
   CHECK(g.status().core.last == next(g.last));

@@ -98,7 +98,7 @@ void found_group(directory& state, group_record& group, const node_list& voters,
   for (const node_id id : group.desired.learners) {
     group.initial_learners[id] = state.nodes.at(id).description.storage_id;
   }
-  if (!group.is_shard() || !state.has_members()) return;
+  if (!group.is_placed() || !state.has_members()) return;
   // The members may have changed since the voters were chosen.
   group.is_converged = group.desired == state.members;
   if (!group.is_converged) set_desired(group, state.members, now);
@@ -227,7 +227,7 @@ outcome apply(directory& state, const entry_stamp& entry, const remove_group& as
     begin_closing(state, asked.group, entry.position);
     return {};
   }
-  if (group->is_shard() || asked.group == directory_group) {
+  if (group->is_placed() || asked.group == directory_group) {
     return reject(rejection_code::invalid_argument, {}, asked.group);
   }
   if (auto unregistered = check_unregistered(state, group->name); !unregistered) {
@@ -240,7 +240,7 @@ outcome apply(directory& state, const entry_stamp& entry, const remove_group& as
 outcome apply(directory& state, const entry_stamp& /*entry*/, const report_started& asked) {
   auto* group = lookup(state.groups, asked.group);
   if (group == nullptr) return reject(rejection_code::unknown_group, {}, asked.group);
-  if (!group->is_shard() || asked.entry.index.is_none()) {
+  if (!group->is_placed() || asked.entry.index.is_none()) {
     return reject(rejection_code::invalid_argument, {}, asked.group);
   }
   if (!group->has_started()) group->started = asked.entry;
@@ -266,7 +266,7 @@ outcome apply(directory& state, const entry_stamp& entry, const recreate_shard& 
   const auto* old = lookup(state.groups, asked.group);
   const auto& [id, voters] = asked.replacement;
   if (old == nullptr) return reject(rejection_code::unknown_group, {}, asked.group);
-  if (!old->is_shard() || id.is_none()) return reject(rejection_code::invalid_argument);
+  if (!old->is_placed() || id.is_none()) return reject(rejection_code::invalid_argument);
   if (state.mode == placement_mode::running) {
     return reject(rejection_code::placement_running, {}, asked.group);
   }

@@ -28,7 +28,7 @@ outcome check_target(const directory& state, const group_record& group, const no
   if (group.retiring.contains(node.id)) {
     return reject(rejection_code::target_retiring, node.id, group.id);
   }
-  if (group.is_shard() && !node.can_host(state.apps.at(group.app))) {
+  if (group.is_placed() && !node.can_host(state.apps.at(group.app))) {
     return reject(rejection_code::unsupported_version, node.id, group.id);
   }
   return {};
@@ -38,7 +38,7 @@ bool is_allowed_count(const directory& state, const group_record& group, const n
   const auto before = group.desired.voters.size();
   const auto count = voters.size();
   const auto replicas = state.replicas_of(group.app);
-  if (!group.is_shard() ? is_usual_voter_count(count) : count == replicas) return true;
+  if (!group.is_placed() ? is_usual_voter_count(count) : count == replicas) return true;
   // There may be too few nodes for the right count.
   if (count >= before) return count == before || count < replicas;
   return voters == without_given_up(state, group.desired.voters);
@@ -70,7 +70,7 @@ bool repairs_something(const directory& state, const group_record& group, const 
   return std::ranges::any_of(group.desired.members(), [&](node_id id) {
     const auto& node = state.nodes.at(id);
     const bool is_dropped =
-        !has(asked.voters, id) && (group.is_shard() || group.desired.is_voter(id));
+        !has(asked.voters, id) && (group.is_placed() || group.desired.is_voter(id));
     if (asked.reason == move_reason::misplaced) {
       return is_dropped && state.is_misplaced(group.app, id, group.desired.voters);
     }

@@ -11,7 +11,7 @@ namespace {
 constexpr std::uint64_t no_disk = UINT64_MAX;
 
 bool is_on_every_node(const directory& state, const group_record& group) {
-  return !group.is_shard() || state.mode == placement_mode::disabled;
+  return !group.is_placed() || state.mode == placement_mode::disabled;
 }
 
 /// A node may go, or return with an empty disk, only if no quorum can depend on it.
@@ -28,7 +28,7 @@ outcome check_unused(const directory& state, node_id node) {
 /// Makes the learners of the groups that are on every node follow the list of nodes.
 void update_learners(directory& state, generation now) {
   for (auto& [id, group] : state.groups) {
-    if (is_on_every_node(state, group) && !(group.is_shard() && state.has_members())) {
+    if (is_on_every_node(state, group) && !(group.is_placed() && state.has_members())) {
       set_desired(group, state.placement_of(group, group.desired.voters), now);
     }
   }
@@ -37,7 +37,7 @@ void update_learners(directory& state, generation now) {
 void change_members(directory& state, raft::configuration members, generation now) {
   state.members = std::move(members);
   for (auto& [id, group] : state.groups) {
-    if (group.is_shard() && state.has_members()) set_desired(group, state.members, now);
+    if (group.is_placed() && state.has_members()) set_desired(group, state.members, now);
   }
 }
 

@@ -34,7 +34,7 @@ node_list without_given_up(const directory& state, const node_list& voters) {
 }
 
 bool is_abandoned(const directory& state, const group_record& group) {
-  if (group.is_shard() || group.id == directory_group) return false;
+  if (group.is_placed() || group.id == directory_group) return false;
   for (const auto& [id, node] : state.nodes) {
     if (!node.is_down() && node.description.supported.contains(group.name)) return false;
   }

@@ -76,7 +76,7 @@ bool directory::is_misplaced(const std::string& app, node_id node,
 
 group_class directory::class_of(const group_record& group) const {
   const auto* app = lookup(apps, group.app);
-  if (app == nullptr) return group.is_shard() ? group_class::app_shard : group_class::fixed;
+  if (app == nullptr) return group.is_placed() ? group_class::app_shard : group_class::fixed;
   if (app->is_kind()) return group_class::of_kind;
   return app->has_workers() ? group_class::worker_shard : group_class::app_shard;
 }
@@ -105,10 +105,10 @@ std::size_t directory::down_count() const {
 
 raft::configuration directory::placement_of(const group_record& group, node_list voters) const {
   node_list learners;
-  if (group.is_shard() && has_members()) {
+  if (group.is_placed() && has_members()) {
     learners = members.members();
     std::erase_if(learners, [&](node_id id) { return has(voters, id); });
-  } else if (!group.is_shard() || mode == placement_mode::disabled) {
+  } else if (!group.is_placed() || mode == placement_mode::disabled) {
     for (const auto& [id, node] : nodes) {
       if (!has(voters, id)) learners.push_back(id);
     }

@@ -155,7 +155,7 @@ struct group_record {
   bool replaces_lost = false;
 
   /// Whether the directory places it. That includes the groups of kinds.
-  [[nodiscard]] bool is_shard() const { return !app.empty(); }
+  [[nodiscard]] bool is_placed() const { return !app.empty(); }
   [[nodiscard]] bool has_started() const { return !started.index.is_none(); }
   /// Whether the node is, or may still be, a member.
   [[nodiscard]] bool counts_on(node_id node) const;
@@ -257,7 +257,7 @@ struct directory {
   [[nodiscard]] bool has_members() const { return !members.voters.empty(); }
   /// Whether the group's leader has yet to report that it has reached `members`.
   [[nodiscard]] bool is_following(const group_record& group) const {
-    return has_members() && group.is_shard() && !group.is_converged;
+    return has_members() && group.is_placed() && !group.is_converged;
   }
   [[nodiscard]] bool is_held(group_id group) const;
   /// Not once the node of the hold is lost: its replicas must be repaired before it can be removed.

@@ -56,10 +56,10 @@ void correct_layout(load_table& table, group_load& group, plan& out) {
   const auto& record = *group.record;
   const auto replicas = table.state().replicas_of(record.app);
   const bool is_resized =
-      record.is_shard() && (group.voters().size() != replicas || !record.desired.learners.empty());
-  if (record.is_shard() && !is_resized && !shares_a_zone(table, group.voters())) return;
+      record.is_placed() && (group.voters().size() != replicas || !record.desired.learners.empty());
+  if (record.is_placed() && !is_resized && !shares_a_zone(table, group.voters())) return;
 
-  const auto voters = !record.is_shard() ? spread_voters(table, group)
+  const auto voters = !record.is_placed() ? spread_voters(table, group)
                       : is_resized
                           ? resized_voters(table, group, replicas, move_reason::voter_count)
                           : spread_shard(table, group);

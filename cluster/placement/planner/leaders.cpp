@@ -93,7 +93,7 @@ void balance_leaders(load_table& table, plan& out, bool compares_counts) {
   std::vector<const group_load*> in_turn;
   in_turn.reserve(table.groups().size());
   for (const auto& group : table.groups()) in_turn.push_back(&group);
-  std::ranges::stable_partition(in_turn, [](auto* each) { return each->record->is_shard(); });
+  std::ranges::stable_partition(in_turn, [](auto* each) { return each->record->is_placed(); });
   for (const auto* next : in_turn) {
     const auto& group = *next;
     if (group.report == nullptr || group.is_planned || !group.record->is_converged) continue;

@@ -52,7 +52,7 @@ void load_table::add_groups(const cluster_reports& reports) {
       added.report = nullptr;
     }
     added.is_planned = state_->must_stay(id, now_ms_);
-    if (!record.is_shard()) continue;
+    if (!record.is_placed()) continue;
     added.app = &state_->apps.at(record.app);
     if (added.report == nullptr) continue;
     added.is_small = added.app->is_kind() && added.report->bytes < reports.small_bytes;
@@ -62,7 +62,7 @@ void load_table::add_groups(const cluster_reports& reports) {
   const auto mean_bytes = reported_bytes / std::max<std::uint64_t>(reported_shards, 1);
   const auto margin = std::max<std::uint64_t>(reports.size_error_bytes, 1);
   for (auto& group : groups_) {
-    if (!group.record->is_shard()) continue;
+    if (!group.record->is_placed()) continue;
     group.bytes = group.report != nullptr ? group.report->bytes : mean_bytes;
     const double size =
         static_cast<double>(group.bytes + margin) / static_cast<double>(mean_bytes + margin);
@@ -72,7 +72,7 @@ void load_table::add_groups(const cluster_reports& reports) {
 
 void load_table::add_loads() {
   for (auto& group : groups_) {
-    if (!group.record->is_shard()) continue;
+    if (!group.record->is_placed()) continue;
     for (const node_id id : group.voters()) {
       auto& voter = nodes_[index_of(id)];
       voter.load += group.load;

@@ -37,7 +37,7 @@ std::optional<move_reason> repair_reason(const load_table& table, const group_re
     }
   };
   consider(group.desired.voters);
-  if (group.is_shard() && !reason) consider(group.desired.learners);
+  if (group.is_placed() && !reason) consider(group.desired.learners);
   if (!reason && is_missing_voter(group)) reason = move_reason::missing_voter;
   if (reason || !table.state().layouts.contains(group.app)) return reason;
   for (const node_id id : group.desired.members()) {
@@ -65,7 +65,7 @@ void drop_given_up_members(load_table& table, group_load& group, plan& out) {
   const auto is_given_up = [&](node_id id) { return table.node(id).record->is_given_up(); };
   const auto staying = without_given_up(table.state(), group.voters());
   const bool drops_learner =
-      group.record->is_shard() && std::ranges::any_of(group.record->desired.learners, is_given_up);
+      group.record->is_placed() && std::ranges::any_of(group.record->desired.learners, is_given_up);
   if (group.report != nullptr && (staying != group.voters() || drops_learner)) {
     table.try_move(group, staying, move_reason::requested, out);
   }
@@ -103,7 +103,7 @@ void plan_repairs(load_table& table, plan& out) {
   // For each reason, the groups that are on every node go first: the directory is one of them.
   std::ranges::stable_sort(needed, {}, [](const auto& each) {
     const auto& [reason, group] = each;
-    return std::tuple{reason != move_reason::missing_voter, reason, group->record->is_shard()};
+    return std::tuple{reason != move_reason::missing_voter, reason, group->record->is_placed()};
   });
   for (const auto& [reason, group] : needed) repair(table, *group, reason, out);
 }

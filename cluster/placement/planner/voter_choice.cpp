@@ -144,8 +144,8 @@ voter_choice repaired_shard(load_table& table, const group_load& group, move_rea
 }  // namespace
 
 voter_choice repaired_voters(load_table& table, const group_load& group, move_reason reason) {
-  auto voters =
-      group.record->is_shard() ? repaired_shard(table, group, reason) : spread_voters(table, group);
+  auto voters = group.record->is_placed() ? repaired_shard(table, group, reason)
+                                          : spread_voters(table, group);
   if (voters) return voters;
   auto fewer = without_given_up(table.state(), group.voters());
   if (fewer == group.voters()) return voters;

@@ -90,7 +90,7 @@ void cancel_first_shard(world& w) {
 double count_spread(const world& w, const node_list& nodes) {
   std::map<node_id, double> counts;
   for (const auto& [id, group] : w.state().groups) {
-    for (const node_id node : group.desired.voters) counts[node] += group.is_shard() ? 1 : 0;
+    for (const node_id node : group.desired.voters) counts[node] += group.is_placed() ? 1 : 0;
   }
   double sum = 0;
   double highest = 0;

@@ -44,7 +44,7 @@ bool world::has_converged(const model_group& group) const {
     zones_used.insert(state().nodes.at(id).description.zone);
   }
   const auto replicas = state().replicas_of(record->app);
-  if (record->is_shard() && record->desired.members().size() != replicas) return false;
+  if (record->is_placed() && record->desired.members().size() != replicas) return false;
   // Zones are corrected only while all nodes are up.
   if (state().down_count() > 0 || zones_used.size() == record->desired.voters.size()) return true;
   return std::ranges::all_of(state().nodes, [&](const auto& node) {

@@ -64,7 +64,7 @@ void world::add_group(group_id id) {
   const auto& record = log_.group(id);
   auto& group = groups_[id];
   group.id = id;
-  group.bytes = record.is_shard() ? random.between(100'000, 2'000'000) : 0;
+  group.bytes = record.is_placed() ? random.between(100'000, 2'000'000) : 0;
   group.latest.peers = group.committed.peers = raft::make_configuration(record.desired.voters);
   record_changed(id);
 }

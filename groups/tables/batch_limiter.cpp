@@ -1,4 +1,4 @@
-#include "groups/tables/turn_line.hpp"
+#include "groups/tables/batch_limiter.hpp"
 
 #include <algorithm>
 
@@ -11,7 +11,7 @@ constexpr double busy_load = 0.75;
 
 }  // namespace
 
-bool turn_line::take(ticket& t, time_point now) {
+bool batch_limiter::take(ticket& t, time_point now) {
   const std::lock_guard lock(guard_);
   if (now >= adapts_at_) adapt(now);
   if (t.state_ != ticket::state::unused) return t.state_ == ticket::state::placed;
@@ -25,7 +25,7 @@ bool turn_line::take(ticket& t, time_point now) {
   return false;
 }
 
-void turn_line::leave(ticket& t) {
+void batch_limiter::leave(ticket& t) {
   const std::lock_guard lock(guard_);
   if (t.state_ == ticket::state::waiting) waiting_.erase(t.position_);
   if (t.state_ == ticket::state::placed) --taken_;
@@ -33,18 +33,18 @@ void turn_line::leave(ticket& t) {
   call_next();
 }
 
-bool turn_line::has_place(const ticket& t) const {
+bool batch_limiter::has_place(const ticket& t) const {
   const std::lock_guard lock(guard_);
   return t.state_ == ticket::state::placed;
 }
 
-bool turn_line::is_crowded() const {
+bool batch_limiter::is_crowded() const {
   const std::lock_guard lock(guard_);
   return taken_ >= places_;
 }
 
 /// The limit falls slowly and rises fast, because too low a limit wastes more than too high a one.
-void turn_line::adapt(time_point now) {
+void batch_limiter::adapt(time_point now) {
   adapts_at_ = now + adapt_interval;
   if (load_() >= busy_load) {
     const auto used = std::min(places_, taken_);
@@ -55,7 +55,7 @@ void turn_line::adapt(time_point now) {
   call_next();
 }
 
-void turn_line::call_next() {
+void batch_limiter::call_next() {
   while (taken_ < places_ && !waiting_.empty()) {
     auto& next = *waiting_.front();
     waiting_.pop_front();

@@ -1,4 +1,4 @@
-// turn_line: limits how many groups of a busy node have a batch of writes in flight. The others
+// batch_limiter: limits how many groups of a busy node have a batch of writes in flight. The others
 // wait in line while their batches grow, and a batch costs about as much as five writes. Waiting
 // only pays while CPU time is short, so the limit rises whenever the node has some to spare, as it
 // does with a slow disk or network. Thread-safe, and independent of Raft and of actors.
@@ -16,7 +16,7 @@
 
 namespace troupe::groups {
 
-class turn_line {
+class batch_limiter {
  public:
   using time_point = std::chrono::steady_clock::time_point;
   /// The share of the time since its previous call in which the calling thread had work.
@@ -29,7 +29,7 @@ class turn_line {
     explicit ticket(std::function<void()> call) : call_(std::move(call)) {}
 
    private:
-    friend class turn_line;
+    friend class batch_limiter;
     enum class state : std::uint8_t { unused, waiting, placed };
 
     std::function<void()> call_;
@@ -37,7 +37,7 @@ class turn_line {
     std::list<ticket*>::iterator position_;
   };
 
-  turn_line(std::size_t places_min, load_meter load)
+  batch_limiter(std::size_t places_min, load_meter load)
       : places_min_(places_min), load_(std::move(load)) {}
 
   /// True if the ticket has a place. Otherwise it waits in line, and may ask again.

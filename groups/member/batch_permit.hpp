@@ -1,5 +1,5 @@
-// group_turn: when a leader may start its next batch of writes, by the node's turn_line. A group
-// holds its place until the batch is committed. Independent of actors and clocks.
+// batch_permit: when a leader may start its next batch of writes, by the node's batch_limiter. A
+// group holds its place until the batch is committed. Independent of actors and clocks.
 //
 // A group waits only if its last batch had several writes: otherwise there are few to collect.
 // Neither a wait nor a place lasts longer than `wait_max` after that batch. So requests' deadlines
@@ -10,21 +10,22 @@
 #include <functional>
 #include <utility>
 
-#include "groups/tables/turn_line.hpp"
+#include "groups/tables/batch_limiter.hpp"
 #include "raft/types.hpp"
 
 namespace troupe::groups {
 
-class group_turn {
+class batch_permit {
  public:
-  using time_point = turn_line::time_point;
+  using time_point = batch_limiter::time_point;
   static constexpr std::chrono::milliseconds wait_max{100};
 
-  /// Without a `line` the group never waits. `call` must make the owner ask may_propose() again.
-  group_turn(turn_line* line, std::function<void()> call) : line_(line), ticket_(std::move(call)) {}
-  group_turn(const group_turn&) = delete;
-  group_turn& operator=(const group_turn&) = delete;
-  ~group_turn() { leave(); }
+  /// Without a `limiter` the group never waits. `call` must make the owner ask may_propose() again.
+  batch_permit(batch_limiter* limiter, std::function<void()> call)
+      : limiter_(limiter), ticket_(std::move(call)) {}
+  batch_permit(const batch_permit&) = delete;
+  batch_permit& operator=(const batch_permit&) = delete;
+  ~batch_permit() { leave(); }
 
   /// After false, ask again when called, when `commit` has risen, and at next_deadline().
   [[nodiscard]] bool may_propose(raft::log_index commit, time_point now);
@@ -39,8 +40,8 @@ class group_turn {
  private:
   void leave();
 
-  turn_line* line_;
-  turn_line::ticket ticket_;
+  batch_limiter* limiter_;
+  batch_limiter::ticket ticket_;
   bool has_asked_ = false;   ///< the ticket waits, or has a place
   bool uses_place_ = false;  ///< for a batch in the log
   bool is_waiting_ = false;
