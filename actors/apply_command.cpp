@@ -73,9 +73,9 @@ reply to_reply(const session_answer& a) {
     r.term = a.term;
     return r;
   }
-  reply r = reply::refused(codec::stored_rejection_message(a.code, a.text));
+  reply r = reply::refused(codec::stored_rejection_message(a.code, a.reason, a.text));
   r.code = code_of(a.how);
-  r.reason = a.reason;
+  r.reason = a.how == session_answer::outcome::not_kept ? error_reason::reply_lost : a.reason;
   return r;
 }
 
@@ -114,7 +114,7 @@ reply decide(const command& c, persistence::state_write& write, const command_ap
   known.remember(header, to_answer(c, r, level));
   // The client cannot tell a first reply from a repeated one, so it needs the same escape.
   if (!r.success && r.code == error_code::refused) {
-    r.error = codec::stored_rejection_message(r.code, r.error);
+    r.error = codec::stored_rejection_message(r.code, r.reason, r.error);
   }
   return r;
 }

@@ -18,11 +18,6 @@ namespace troupe::codec {
 /// The requests are addressed to this name, which no group can have. Any node serves them.
 inline constexpr std::string_view catalog_name = "cluster:groups";
 
-/// Whether the message of an unknown_group error comes from a release without this catalog.
-inline bool says_catalog_is_unknown(std::string_view message) {
-  return message.ends_with(catalog_name);
-}
-
 inline constexpr std::uint32_t catalog_page_max = 10'000;
 inline constexpr std::size_t creation_key_bytes_max = 256;
 

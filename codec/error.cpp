@@ -57,9 +57,26 @@ std::string_view name_of(error_code code) {
 }
 
 std::string_view name_of(error_reason reason) {
-  constexpr std::array<std::string_view, 9> names{
-      "",           "rejected",     "handler_failed", "app_stopped", "discarded", "run_not_found",
-      "run_exists", "run_finished", "run_failed"};
+  constexpr auto names = std::to_array<std::string_view>({"",
+                                                          "rejected",
+                                                          "handler_failed",
+                                                          "app_stopped",
+                                                          "discarded",
+                                                          "run_not_found",
+                                                          "run_exists",
+                                                          "run_finished",
+                                                          "run_failed",
+                                                          "access_denied",
+                                                          "reply_lost",
+                                                          "out_of_order",
+                                                          "unknown_session",
+                                                          "app_busy",
+                                                          "too_many_callers",
+                                                          "exists",
+                                                          "not_found",
+                                                          "not_empty",
+                                                          "conflict",
+                                                          "unsupported"});
   const auto index = static_cast<std::size_t>(reason);
   return index < names.size() ? names.at(index) : "";
 }

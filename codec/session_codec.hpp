@@ -24,8 +24,8 @@ struct session_header {
 
 /// In a command's `ttl_ms`: apply it only after its predecessor. Entries below level 5 ignore it.
 inline constexpr std::uint64_t session_in_order = 1;
-/// The message of the `overloaded` error for such a command that arrives too early. Clients compare
-/// it: do not change.
+/// The message of the `overloaded` error for such a command that arrives too early. Clients of
+/// 0.6.0 compare it: do not change.
 inline constexpr std::string_view session_out_of_order = "session: out of order";
 
 struct session_command {

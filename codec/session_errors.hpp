@@ -1,8 +1,7 @@
 // session_errors: the errors that tell a client what has become of a command, as opposed to one
 // attempt to send it. Independent of how a session is kept or retried.
 //
-// They are marked in the message, because older nodes forward them and older clients read them.
-// Clients compare these texts: do not change them.
+// Clients of 0.6.0 compare these texts: do not change them.
 #pragma once
 
 #include <charconv>
@@ -11,31 +10,28 @@
 #include <string>
 #include <string_view>
 
+#include "codec/reply_reasons.hpp"
 #include "troupe/error.hpp"
 
 namespace troupe::codec {
 
-/// Starts the message of an outcome_unknown for a command whose reply cannot be delivered. No retry
-/// would get more.
+/// Starts the message that goes with error_reason::reply_lost.
 inline constexpr std::string_view applied_without_reply = "the command was applied";
 
-/// The message of the group's own session_expired. A processor may use that code too.
+/// The message that goes with error_reason::unknown_session.
 inline std::string unknown_session_message(std::uint64_t client) {
   return "session " + std::to_string(client) + " is not known, or no longer";
-}
-
-/// Whether a `refused` is a node's, which has checked the client's permission and asked no group.
-inline bool is_access_denial(std::string_view message) {
-  return message.starts_with("authorization failed") ||
-         message.starts_with("the service token was revoked");
 }
 
 inline constexpr std::string_view stored_code_start = "session: stored code ";
 
 /// The message with which a stored rejection is repeated. Its code on the wire is always `refused`:
 /// a code such as no_leader would pass for the failure of an attempt, and be retried on the way.
-inline std::string stored_rejection_message(error_code code, const std::string& message) {
-  const bool is_ambiguous = is_access_denial(message) || message.starts_with(stored_code_start);
+inline std::string stored_rejection_message(error_code code, error_reason reason,
+                                            const std::string& message) {
+  const bool is_ambiguous = reason == error_reason::access_denied ||
+                            reason_in_message(code, message) == error_reason::access_denied ||
+                            message.starts_with(stored_code_start);
   if (code == error_code::refused && !is_ambiguous) return message;
   return std::string(stored_code_start) + std::to_string(static_cast<std::uint16_t>(code)) + ": " +
          message;

@@ -83,13 +83,7 @@ class remote_backend : public groups::timed_backend,
     r.kind = reads ? codec::request_kind::query : codec::request_kind::propose;
     r.group = codec::catalog_name;
     r.data = raft::bytes(codec::encode_catalog_request(request));
-    ask(std::move(r), timeout, [done = std::move(done)](result replied) {
-      const bool is_older = !replied && replied.error().code == error_code::unknown_group &&
-                            codec::says_catalog_is_unknown(replied.error().message);
-      if (!is_older) return done(std::move(replied));
-      done(raft::unexpected(
-          error{error_code::refused, "the node runs a release without kinds; upgrade it", {}}));
-    });
+    ask(std::move(r), timeout, std::move(done));
   }
 
   /// Finds the group's ID first, so that no attempt can reach a later group of that name.

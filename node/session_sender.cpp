@@ -7,7 +7,6 @@
 #include "actors/deadline.hpp"
 #include "codec/frame.hpp"
 #include "codec/session_codec.hpp"
-#include "codec/session_errors.hpp"
 #include "groups/requests/session_window.hpp"
 
 namespace troupe {
@@ -114,7 +113,7 @@ void session_sender::on_result(std::uint64_t number, result r) {
   --in_flight_;
   const auto code = r ? error_code::ok : r.error().code;
   if (code == error_code::session_expired && pool_ && session_ &&
-      r.error().message == codec::unknown_session_message(session_->id())) {
+      r.error().reason == error_reason::unknown_session) {
     has_expired_ = is_exclusive_ = true;
     return advance();
   }

@@ -253,7 +253,12 @@ session_decision sessions::decide(const codec::session_header& h, table& t) {
     r = r ? find(h.client) : r;
   }
   if (!r) {
-    return session_answer{outcome::expired, codec::unknown_session_message(h.client), {}, {}};
+    return session_answer{outcome::expired,
+                          codec::unknown_session_message(h.client),
+                          {},
+                          {},
+                          error_code::refused,
+                          error_reason::unknown_session};
   }
   const bool is_stored =
       std::find(r->sequences.begin(), r->sequences.end(), h.sequence) != r->sequences.end();
@@ -262,7 +267,12 @@ session_decision sessions::decide(const codec::session_header& h, table& t) {
       std::find(r->sequences.rbegin(), r->sequences.rend(), h.sequence - 1) ==
           r->sequences.rend()) {
     put(h.client, *r);
-    return session_answer{outcome::limited, std::string(codec::session_out_of_order), {}, {}};
+    return session_answer{outcome::limited,
+                          std::string(codec::session_out_of_order),
+                          {},
+                          {},
+                          error_code::refused,
+                          error_reason::out_of_order};
   }
   if (!is_stored && h.sequence >= r->acked && r->sequences.size() < limits_.unacknowledged_max) {
     applying_ = std::pair(h.client, *std::move(r));

@@ -9,6 +9,9 @@
 
 namespace troupe::processors {
 
+/// For a rejection that callers distinguish from the others.
+reply rejection(error_reason reason, std::string why);
+
 /// "Configuration operation failed. " and the detail.
 reply operation_failed(std::string_view of_what, const std::string& detail);
 

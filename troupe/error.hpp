@@ -57,17 +57,28 @@ constexpr bool is_full(error_code code) {
   return code == error_code::overloaded || code == error_code::disk_full;
 }
 
-/// Why a request to an app was refused. The values are stored and on the wire: never renumber them.
+/// Distinguishes errors with one code. The values are stored and on the wire: never renumber them.
 enum class error_reason : std::uint8_t {
-  unspecified = 0,     ///< any other error
-  rejected = 1,        ///< the handler rejected the request on purpose
-  handler_failed = 2,  ///< the handler threw, broke a rule, or crashed its workers
-  app_stopped = 3,     ///< the app is being restored, or has not been started since
-  discarded = 4,       ///< an operator removed the call before it was handled
-  run_not_found = 5,   ///< no run has this key
-  run_exists = 6,      ///< a run with this key was started with another input
-  run_finished = 7,    ///< the run takes no more commands
-  run_failed = 8,      ///< the run whose result was requested has failed
+  unspecified = 0,        ///< any other error
+  rejected = 1,           ///< the handler rejected the request on purpose
+  handler_failed = 2,     ///< the handler threw, broke a rule, or crashed its workers
+  app_stopped = 3,        ///< the app is being restored, or has not been started since
+  discarded = 4,          ///< an operator removed the call before it was handled
+  run_not_found = 5,      ///< no run has this key
+  run_exists = 6,         ///< a run with this key was started with another input
+  run_finished = 7,       ///< the run takes no more commands
+  run_failed = 8,         ///< the run whose result was requested has failed
+  access_denied = 9,      ///< the node has checked the client's permission, and asked no group
+  reply_lost = 10,        ///< the command was applied, but no retry can get its reply
+  out_of_order = 11,      ///< an ordered session's command arrived before its predecessor
+  unknown_session = 12,   ///< the group does not know the session, or no longer
+  app_busy = 13,          ///< a pause or a limit of the app or the caller, and not of the node
+  too_many_callers = 14,  ///< the shard cannot remember the calls of another client
+  exists = 15,            ///< what the command creates exists already
+  not_found = 16,         ///< what the command changes does not exist
+  not_empty = 17,         ///< what the command removes still has contents
+  conflict = 18,          ///< the request does not fit what is stored now
+  unsupported = 19,       ///< the group's processor does not have this operation
 };
 
 /// The reason as it appears in JSON, such as "app_stopped". Empty if it is unspecified or unknown.

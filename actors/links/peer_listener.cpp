@@ -134,8 +134,10 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
                      std::to_string(codec::payload_bytes_max) + " are allowed";
     // Only the response to a command has a term.
     if (r.term.is_none()) return refusal(r.id, error_code::too_large, why);
-    return refusal(r.id, error_code::outcome_unknown,
-                   std::string(codec::applied_without_reply) + ", but " + why);
+    auto lost = refusal(r.id, error_code::outcome_unknown,
+                        std::string(codec::applied_without_reply) + ", but " + why);
+    lost.reason = error_reason::reply_lost;
+    return lost;
   }
 
   static constexpr std::chrono::milliseconds hello_timeout{5000};

@@ -205,10 +205,11 @@ failure failure_of(const http_request& request, const http_answer& answer) {
   const bool retriable = error.is_object() ? error.value("retriable", by_default) : by_default;
   const auto message = message_of(answer, error);
   const auto code = error.is_object() ? text_in(error, "code") : std::string();
-  if (retriable) return {exit_unreachable, message, true, code};
+  const auto reason = error.is_object() ? text_in(error, "reason") : std::string();
+  if (retriable) return {exit_unreachable, message, true, code, false, reason};
   // 501: the path does not exist, so nothing was done.
   const bool unknown = is_write(request) && answer.status >= 500 && answer.status != 501;
-  return {unknown ? exit_outcome_unknown : exit_refused, message, false, code};
+  return {unknown ? exit_outcome_unknown : exit_refused, message, false, code, false, reason};
 }
 
 milliseconds cluster_client::patience(const http_request& request) const {

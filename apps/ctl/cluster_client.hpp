@@ -27,6 +27,7 @@ struct failure {
   bool may_pass = false;      ///< a node answered that nothing happened and a later try may succeed
   std::string code{};         ///< as docs/reference/errors.md has it; empty when no node gave one
   bool is_untrusted = false;  ///< the server's certificate was refused: waiting does not help
+  std::string reason{};       ///< like `code`
 };
 
 struct http_request {

@@ -6,8 +6,8 @@
 
 #include "apps/ctl/actor_values.hpp"
 #include "apps/ctl/shown_text.hpp"
-#include "durable/reply_texts.hpp"
 #include "http/wire/text_forms.hpp"
+#include "troupe/error.hpp"
 
 namespace troupe::apps {
 namespace {
@@ -61,9 +61,7 @@ raft::expected<bool, failure> export_run(session& s, const actor_arguments& run)
                       "&key=" + http::percent_encode(run.key);
   auto line = read_whole_run(s, target);
   for (int attempt = 1; attempt < export_attempts_max; ++attempt) {
-    if (line || line.error().message.find(durable::journal_replaced_mark) == std::string::npos) {
-      break;
-    }
+    if (line || line.error().reason != name_of(error_reason::conflict)) break;
     line = read_whole_run(s, target);
   }
   if (line) {
@@ -76,7 +74,7 @@ raft::expected<bool, failure> export_run(session& s, const actor_arguments& run)
     return true;
   }
   auto why = std::move(line).error();
-  if (why.code == "not_found" && why.message.ends_with(durable::missing_run_end)) return false;
+  if (why.reason == name_of(error_reason::run_not_found)) return false;
   why.message = "cannot export " + printable(run.type + '/' + run.key) + ": " + why.message;
   return raft::unexpected<failure>(std::move(why));
 }

@@ -5,18 +5,14 @@
 
 #include "actors/callback.hpp"
 #include "actors/deadline.hpp"
-#include "durable/shard/handlers/admission.hpp"
 #include "groups/time/clock_exchange.hpp"
 
 namespace troupe::durable {
 namespace {
 
-/// Matched by its text: a code or reason of its own would change what clients receive.
-constexpr const char* late_turn_text =
-    "the call has timed out behind your other calls; send fewer at once";
-
-void reject_at_gate(const completion& done, std::string why) {
-  actors::call_back(done, raft::unexpected(error{error_code::overloaded, std::move(why), {}}));
+void reject_at_gate(const completion& done, std::string why, error_reason reason = {}) {
+  actors::call_back(done,
+                    raft::unexpected(error{error_code::overloaded, std::move(why), {}, reason}));
 }
 
 std::string largest_share_text(const std::string& what) {
@@ -26,8 +22,7 @@ std::string largest_share_text(const std::string& what) {
 }  // namespace
 
 bool is_shared_limit(const error& why) {
-  return why.code == error_code::overloaded && !is_about_stored_state(why) &&
-         why.message != late_turn_text;
+  return why.code == error_code::overloaded && why.reason == error_reason::unspecified;
 }
 
 // ---- watches -----------------------------------------------------------------------------------
@@ -141,7 +136,8 @@ void caller_gate::send_queued(const queue_id& id, std::unique_lock<std::mutex> l
     if (left.count() > 0) {
       next.send(std::chrono::ceil<std::chrono::milliseconds>(left), std::move(ended));
     } else {
-      reject_at_gate(ended, late_turn_text);
+      reject_at_gate(ended, "the call has timed out behind your other calls; send fewer at once",
+                     error_reason::app_busy);
     }
   }
   own.is_sending = false;

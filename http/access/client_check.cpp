@@ -21,8 +21,12 @@ namespace {
 
 /// As over HTTP, a temporary failure is reported as retriable.
 error told(const denial& why) {
-  const bool may_retry = why.status != 403;
-  return {may_retry ? error_code::overloaded : error_code::refused, why.text, {}};
+  if (why.status != 403) return {error_code::overloaded, why.text, {}};
+  return {error_code::refused, why.text, {}, error_reason::access_denied};
+}
+
+error not_authorized(const std::string& why) {
+  return told({403, "authorization failed: " + why});
 }
 
 /// The client's router repeats the request; see group_permissions.hpp.
@@ -61,7 +65,7 @@ error check_catalog_access(const account_table& accounts, std::string_view user,
   const auto asked = codec::decode_catalog_request(r.data.view());
   if (!asked) return {error_code::invalid_argument, asked.error().what, {}};
   if (asked->action == codec::catalog_action::place) {
-    return {error_code::refused, "authorization failed: only an administrator places a kind", {}};
+    return not_authorized("only an administrator places a kind");
   }
   const bool reads = !codec::is_change(asked->action);
   const bool finds = asked->action == codec::catalog_action::find;
@@ -71,10 +75,8 @@ error check_catalog_access(const account_table& accounts, std::string_view user,
   if (accounts.permits(user, touched, how)) return {};
   if (accounts.may_soon_permit(user, touched, how)) return group_not_confirmed();
   const auto shown = touched.name.empty() ? "KIND:KEY" : touched.group + ':' + touched.name;
-  return {error_code::refused,
-          std::string("authorization failed: this needs the permission ") + (reads ? "r" : "w") +
-              " on @group:" + shown,
-          {}};
+  return not_authorized(std::string("this needs the permission ") + (reads ? "r" : "w") +
+                        " on @group:" + shown);
 }
 
 /// Nullopt unless the request is a command or a query for a name of the form KIND:KEY. Opening a
@@ -144,10 +146,8 @@ error check_client_request(
     if (is_kind && is_kind(used->group)) {
       if (is_permitted) return {};
       if (accounts.may_soon_permit(user, *used, access_mode::narrow)) return group_not_confirmed();
-      return {error_code::refused,
-              "authorization failed: this needs the permission " + used->action +
-                  " on @group:" + used->group + ':' + used->name,
-              {}};
+      return not_authorized("this needs the permission " + used->action +
+                            " on @group:" + used->group + ':' + used->name);
     }
     if (is_permitted && !(schema_of && schema_of(used->group))) {
       return {error_code::unknown_group, "this node has no kind '" + used->group + "'", {}};
@@ -158,10 +158,7 @@ error check_client_request(
   }
   const auto use = actor_requested_by(r);
   if (!use) {
-    return {
-        error_code::refused,
-        "authorization failed: only administrators may do more than call, watch and list actors",
-        {}};
+    return not_authorized("only administrators may do more than call, watch and list actors");
   }
   const bool writes = r.kind == codec::request_kind::propose;
   resource touched{.namespace_id = std::string(actor_namespace),
@@ -179,15 +176,12 @@ error check_client_request(
     const auto broad = writes ? access_mode::write : access_mode::read;
     if (accounts.permits(user, touched, is_narrow ? access_mode::narrow : broad)) continue;
     if (is_narrow) {
-      return {error_code::refused,
-              "authorization failed: this needs the permission states on @actor:" + touched.group +
-                  ':' + touched.name,
-              {}};
+      return not_authorized("this needs the permission states on @actor:" + touched.group + ':' +
+                            touched.name);
     }
-    return {error_code::refused,
-            std::string("authorization failed: this needs the permission ") + (writes ? "w" : "r") +
-                " on @actor:" + touched.group + ':' + touched.name + ", or " + touched.action,
-            {}};
+    return not_authorized(std::string("this needs the permission ") + (writes ? "w" : "r") +
+                          " on @actor:" + touched.group + ':' + touched.name + ", or " +
+                          touched.action);
   }
   // Any other group would take the bytes for a request of its own.
   if (!schema_of(app)) {

@@ -62,6 +62,7 @@ bool sees_exceptions(const account_table& accounts, std::string_view user, const
   return accounts.is_administrator(user) || accounts.permits(user, state, access_mode::narrow);
 }
 
+/// This goes by the text, because a session repeats stored rejections that have no reason.
 error without_processor_exception(error failure) {
   constexpr std::string_view phrase = "the processor failed";
   if (failure.message.starts_with(phrase)) failure.message = phrase;

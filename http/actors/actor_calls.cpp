@@ -104,7 +104,9 @@ completion respond_to_call(const exchange_ptr& call, const called_handler& calle
   return on_strand(
       call, [call, called, form](const troupe::response& r) { called.respond(call, r, form); },
       [call, door = called.door](const error& why) {
-        if (is_lane_limit(why)) return no_lane_response("the shard has too many lanes");
+        if (why.reason == error_reason::too_many_callers) {
+          return no_lane_response("the shard has too many lanes");
+        }
         if (!hides_exceptions(*door, *call)) return answer_of(why);
         return answer_of(durable::public_error(without_processor_exception(why)));
       });

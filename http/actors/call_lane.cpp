@@ -8,7 +8,6 @@
 #include <new>
 
 #include "durable/ownership.hpp"
-#include "durable/reply_texts.hpp"
 #include "http/wire/error_answer.hpp"
 #include "http/wire/json_answer.hpp"
 
@@ -70,12 +69,6 @@ response stale_position_response(bool has_position) {
 
 response no_lane_response(std::string_view why) {
   return answer_of(no_lane_status, "no_lane", std::string(why) + "; use an idempotency key");
-}
-
-bool is_lane_limit(const error& why) {
-  // The text is a reply of apply, so it is the same in all releases.
-  return why.code == error_code::overloaded && why.message.starts_with(durable::lane_limit_start) &&
-         why.message.find(durable::lane_limit_mark) != std::string::npos;
 }
 
 }  // namespace troupe::http

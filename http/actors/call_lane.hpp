@@ -46,7 +46,4 @@ inline constexpr unsigned no_lane_status = 501;
 response stale_position_response(bool has_position);
 response no_lane_response(std::string_view why);
 
-/// Whether the shard has rejected a new lane because it has too many.
-bool is_lane_limit(const error& why);
-
 }  // namespace troupe::http

@@ -4,7 +4,6 @@
 
 #include "codec/base64.hpp"
 #include "durable/host/worker_host.hpp"
-#include "durable/reply_texts.hpp"
 #include "durable/shard/types/stored_run.hpp"
 #include "durable/workers/journal_json.hpp"
 
@@ -32,9 +31,10 @@ response describe_journal(const app_ptr& app, const durable::wanted_journal& wan
                           const durable::journal_page& page) {
   const auto& run = wanted.run;
   if (wanted.from.empty() && durable::read_stored_run(page.state).phase.empty()) {
-    return answer_of(
-        404, "not_found",
-        "run " + run.type + '/' + run.key + ' ' + std::string(durable::missing_run_end));
+    return json_answer(404, {{"code", "not_found"},
+                             {"message", "run " + run.type + '/' + run.key + " does not exist"},
+                             {"retriable", false},
+                             {"reason", name_of(error_reason::run_not_found)}});
   }
   return json_text_response(durable::journal_page_json(
       app->definition(), *output_schema(app, app->shard_of(run)), run, page,

@@ -26,7 +26,7 @@ std::shared_ptr<durable::hosted_store> store_of(cluster_view& view) {
 
 response store_missing() {
   return answer_of(kv::explained(
-      {error_code::refused, std::string(kv::plain_store_start) + "has only plain operations", {}}));
+      {error_code::refused, "kv: has only plain operations", {}, error_reason::unsupported}));
 }
 
 template <class T>

@@ -83,8 +83,7 @@ void naming_catch_up::before_first_ephemeral(const caller& by, const naming::ser
 
 refusal instance_group_failure(const error& why) {
   // Nacos reports these rules as unchecked exceptions, whose text carries the code.
-  const bool is_rule = why.code == error_code::refused &&
-                       why.message.starts_with(processors::naming::broken_rule_start);
+  const bool is_rule = why.reason == error_reason::conflict;
   return is_rule ? invalid(why.message, nacos_code::server_error)
                  : failure_of(why, instances_group);
 }

@@ -6,6 +6,7 @@
 #include "processors/kv/messages.hpp"
 #include "processors/kv/records.hpp"
 #include "processors/kv/store.hpp"
+#include "processors/refusals.hpp"
 
 namespace troupe::processors {
 
@@ -29,7 +30,7 @@ bool holds(const kv::condition& c, raft::log_index present) {
 }
 
 reply unreadable_record() {
-  return reply::refused(std::string(kv::plain_store_start) + "a stored record has an unknown form");
+  return rejection(error_reason::unsupported, "kv: a stored record has an unknown form");
 }
 
 reply answer(const kv::get& q, const persistence::state_view& view) {
@@ -58,7 +59,7 @@ reply answer(const kv::list& q, const persistence::state_view& view) {
 
 reply key_value::apply(const command& entry, persistence::state_batch& batch) {
   const auto decoded = kv::decode_command(entry.data.view());
-  if (!decoded) return reply::refused(std::string(kv::plain_store_start) + decoded.error().what);
+  if (!decoded) return rejection(error_reason::unsupported, "kv: " + decoded.error().what);
   const auto& [key, condition] =
       std::visit([](const auto& c) { return std::pair(c.key, c.condition); }, *decoded);
 
@@ -93,7 +94,7 @@ reply key_value::query(std::string_view request, const persistence::state_view& 
     return rejected;
   }
   const auto decoded = kv::decode_query(request);
-  if (!decoded) return reply::refused(std::string(kv::plain_store_start) + decoded.error().what);
+  if (!decoded) return rejection(error_reason::unsupported, "kv: " + decoded.error().what);
   return std::visit([&](const auto& q) { return answer(q, view); }, *decoded);
 }
 

@@ -159,7 +159,7 @@ bool is_erase(std::string_view bytes) {
 }
 
 error explained(error failure) {
-  if (failure.code == error_code::refused && failure.message.starts_with(plain_store_start)) {
+  if (failure.reason == error_reason::unsupported) {
     failure.message =
         "this request needs processors::key_value itself rather than a subclass on every node (" +
         failure.message + ")";

@@ -139,8 +139,4 @@ bool is_erase(std::string_view bytes);
 /// A node that has only the plain operations rejects the others as malformed. This says why.
 error explained(error failure);
 
-/// Starts the rejections of a store that has only the plain operations. explained() matches it,
-/// because a reply has no code for that.
-inline constexpr std::string_view plain_store_start = "kv: ";
-
 }  // namespace troupe::processors::kv

@@ -61,8 +61,10 @@ class fake_group : public group_backend {
       return response{{}, raft::log_index{opened}, {}};
     }
     if (sessions.contains(client)) return apply(sent->command.view());
-    return raft::unexpected(
-        error{error_code::session_expired, codec::unknown_session_message(client), {}});
+    return raft::unexpected(error{error_code::session_expired,
+                                  codec::unknown_session_message(client),
+                                  {},
+                                  error_reason::unknown_session});
   }
 
   std::mutex guard_;

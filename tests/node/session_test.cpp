@@ -157,7 +157,8 @@ TEST_CASE("a permission that ends after a lost attempt leaves the outcome unknow
     void propose(const std::string& name, raft::bytes entry, const propose_options& options,
                  completion done) override {
       if (asked == 0) return scripted_backend::propose(name, entry, options, std::move(done));
-      done(raft::unexpected(error{error_code::refused, "authorization failed: no permission", {}}));
+      done(raft::unexpected(
+          error{error_code::refused, "no permission", {}, error_reason::access_denied}));
     }
   };
   const auto backend = std::make_shared<revoking_backend>(std::vector{error_code::outcome_unknown});

@@ -5,7 +5,6 @@
 
 #include "codec/feature.hpp"
 #include "durable/protocol_fields.hpp"
-#include "durable/reply_texts.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/channels.hpp"
 #include "durable/shard/queues/work_queues.hpp"
@@ -45,7 +44,7 @@ class queues_of_level_2 {
  private:
   [[nodiscard]] error full(const std::string& what, std::uint64_t limit) const {
     return {is_call_ ? error_code::overloaded : error_code::too_large,
-            std::string(queue_limit_start) + std::to_string(limit) + " bytes of " + what,
+            "the app has more than " + std::to_string(limit) + " bytes of " + what,
             {}};
   }
 
@@ -60,7 +59,7 @@ error over_limit(const std::string& who, std::uint64_t limit, const char* what) 
 }
 
 std::string actor_text(const actor_address& actor) {
-  return std::string(actor_start) + actor.type + '/' + actor.key;
+  return "actor " + actor.type + '/' + actor.key;
 }
 
 error check_receiver(shard_write& w, const actor_address& receiver) {
@@ -71,8 +70,7 @@ error check_receiver(shard_write& w, const actor_address& receiver) {
     if (status.outgoing.bytes <= limit || load_channel(w.batch, to).queued.bytes <= limit) {
       return {};
     }
-    return over_limit(std::string(shard_start) + std::to_string(to), limit,
-                      "messages waiting for it");
+    return over_limit("shard " + std::to_string(to), limit, "messages waiting for it");
   }
   const auto limit = w.limits.message_bytes_soft;
   if (status.backlogs.inboxes.bytes <= limit || backlog_of(w, receiver).inbox.bytes <= limit) {
@@ -119,31 +117,21 @@ error check_letters_of_shard(const shard_write& w, const actor_address& actor, b
   const auto limit = w.limits.dead_letter_bytes_max;
   if (!has_letters_above(w, limit)) return {};
   if (may_repair && dead_letter_bytes_of(w, actor) != 0) return {};
-  return over_limit(std::string(shard_start) + std::to_string(w.record.status.place.index), limit,
+  return over_limit("shard " + std::to_string(w.record.status.place.index), limit,
                     unresolved_letters);
 }
 
 }  // namespace
 
-/// Only the text tells, as a reply below level 5 has nothing else. Replicas of different releases
-/// compare their replies, so these texts cannot change.
-bool is_about_stored_state(const error& why) {
-  const auto starts = {paused_start,      actor_start,     shard_start,
-                       queue_limit_start, key_limit_start, lane_limit_start};
-  return std::ranges::any_of(starts, [&](auto start) { return why.message.starts_with(start); });
-}
-
 error check_not_paused(shard_write& w, const actor_address& actor) {
   if (!w.mode.has_workers && is_paused_with_type(w.batch, w.record.status, actor)) {
-    return {error_code::overloaded,
-            std::string(paused_start) + "the app or its type " + actor.type,
-            {}};
+    return {error_code::overloaded, "an operator has paused the app or its type " + actor.type, {}};
   }
   if (w.record.status.backlogs.paused(pause_reason::by_operator).count == 0 ||
       backlog_of(w, actor).pause != pause_reason::by_operator) {
     return {};
   }
-  return {error_code::overloaded, std::string(paused_start) + actor_text(actor), {}};
+  return {error_code::overloaded, "an operator has paused " + actor_text(actor), {}};
 }
 
 error admit_call(shard_write& w, const handler_run& run) {

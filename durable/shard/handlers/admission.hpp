@@ -11,10 +11,6 @@
 
 namespace troupe::durable {
 
-/// Whether a shard has rejected a call for a pause, the queues of one actor or channel, its dead
-/// letters, or its records of earlier calls. It would do so even if no other call were pending.
-[[nodiscard]] bool is_about_stored_state(const error& why);
-
 /// Before a call's handler runs. Error: overloaded, if an operator has paused the actor, or
 /// its type in a C++ app.
 [[nodiscard]] error check_not_paused(shard_write& w, const actor_address& actor);

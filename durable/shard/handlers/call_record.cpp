@@ -8,8 +8,8 @@
 #include "durable/call_lookup.hpp"
 #include "durable/encoding/start_signal.hpp"
 #include "durable/encoding/unknown_fields.hpp"
+#include "durable/encoding/value_codec.hpp"
 #include "durable/encoding/value_reader.hpp"
-#include "durable/reply_texts.hpp"
 #include "durable/shard/handlers/key_periods.hpp"
 #include "durable/shard/types/result_check.hpp"
 
@@ -151,8 +151,7 @@ std::optional<reply> call_record::find_by_key() {
       w_.record.status.idempotency_keys.bytes < w_.limits.idempotency_bytes_max) {
     return std::nullopt;
   }
-  return failed_reply(error_code::overloaded, std::string(key_limit_start) +
-                                                  "take their limit of " +
+  return failed_reply(error_code::overloaded, "idempotency keys take their limit of " +
                                                   std::to_string(w_.limits.idempotency_bytes_max) +
                                                   " bytes; retry when some have expired");
 }
@@ -214,8 +213,9 @@ std::optional<reply> call_record::find_by_lane() {
   }
   if (lane_ || w_.record.status.lanes < w_.limits.lanes_max) return std::nullopt;
   return failed_reply(error_code::overloaded,
-                      std::string(lane_limit_start) + "of " + std::to_string(w_.limits.lanes_max) +
-                          std::string(lane_limit_mark) + " retry later or reuse a client");
+                      "the group has its limit of " + std::to_string(w_.limits.lanes_max) +
+                          " recent callers; retry later or reuse a client",
+                      error_reason::too_many_callers);
 }
 
 void call_record::store(const std::string& response, std::uint64_t key_ttl_ms) {

@@ -7,7 +7,6 @@
 #include "codec/feature.hpp"
 #include "durable/api/define_actor.hpp"
 #include "durable/protocol_fields.hpp"
-#include "durable/reply_texts.hpp"
 #include "durable/shard/handlers/handler_run.hpp"
 #include "durable/shard/types/stored_run.hpp"
 #include "durable/trace_link.hpp"
@@ -61,9 +60,9 @@ constexpr std::size_t journal_page_records_max = 16'384;
 
 error journal_replaced() {
   return {error_code::refused,
-          "from: the run's journal " + std::string(journal_replaced_mark) +
-              " since the first page; read it again",
-          {}};
+          "from: the run's journal has been replaced since the first page; read it again",
+          {},
+          error_reason::conflict};
 }
 
 class journal_pager {

@@ -81,16 +81,17 @@ struct shard_write {
 };
 
 /// Rejects an entry or a query.
-inline reply failed_reply(error_code code, std::string message) {
+/// A shard knows nothing of its node's load, so its `overloaded` is always about the app.
+inline reply failed_reply(error_code code, std::string message, error_reason reason = {}) {
   auto rejected = reply::refused(std::move(message));
   rejected.code = code;
+  const bool is_busy = code == error_code::overloaded && reason == error_reason::unspecified;
+  rejected.reason = is_busy ? error_reason::app_busy : reason;
   return rejected;
 }
 
 inline reply failed_reply(error failure) {
-  auto rejected = failed_reply(failure.code, std::move(failure.message));
-  rejected.reason = failure.reason;
-  return rejected;
+  return failed_reply(failure.code, std::move(failure.message), failure.reason);
 }
 
 inline void add_to(queue_size& queue, std::uint64_t bytes) {

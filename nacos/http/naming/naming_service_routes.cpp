@@ -83,15 +83,15 @@ void service_api::add_to(router& routes) {
 }
 
 /// A refusal of the group's, in words that say which it was.
-response service_refused(const naming_dialect& says, const service_name& s, const error& why) {
+response service_refused(const naming_dialect& says, const error& why) {
   if (why.code != error_code::refused) return says.failed(why, instances_group);
-  if (why.message == told::service_exists_text(s.view())) {
+  if (why.reason == error_reason::exists) {
     return says.refused(nacos_code::service_already_exist, why.message);
   }
-  if (why.message == told::service_not_found_text(s.view())) {
+  if (why.reason == error_reason::not_found) {
     return says.refused(nacos_code::service_not_exist, why.message);
   }
-  if (why.message == told::service_not_empty_text(s.view())) {
+  if (why.reason == error_reason::not_empty) {
     return says.refused(nacos_code::service_delete_failure, why.message);
   }
   return says.failed(why, instances_group);
@@ -125,7 +125,7 @@ void service_api::write_service(const exchange_ptr& call, const naming_dialect& 
         self->write_settings(call, says, s, settings ? told::verb_change : told::verb_delete,
                              settings.value_or(told::service_settings{}));
       },
-      [says, s](const error& why) { return service_refused(says, s, why); });
+      [says](const error& why) { return service_refused(says, why); });
 }
 
 void service_api::create(const exchange_ptr& call, const naming_parameters& p,

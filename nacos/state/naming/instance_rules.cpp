@@ -6,6 +6,7 @@
 
 #include "nacos/state/naming/naming_service_messages.hpp"
 #include "nacos/state/naming/service_standing.hpp"
+#include "processors/refusals.hpp"
 
 namespace troupe::processors {
 
@@ -13,11 +14,12 @@ namespace {
 
 /// nacos/behaviour#kinds: a service is either ephemeral or persistent, texts as Nacos has them.
 reply mixed(const naming::service& s, bool persistent) {
-  return reply::refused(std::string(naming::broken_rule_start) + " errMsg: Current service " +
-                        naming::grouped_name(s) +
-                        (persistent
-                             ? " is persistent service, can't register ephemeral instance. "
-                             : " is ephemeral service, can't register persistent instance. "));
+  return rejection(
+      error_reason::conflict,
+      std::string(naming::broken_rule_start) + " errMsg: Current service " +
+          naming::grouped_name(s) +
+          (persistent ? " is persistent service, can't register ephemeral instance. "
+                      : " is ephemeral service, can't register persistent instance. "));
 }
 
 /// The instance as it is to stand when `before` stood there.

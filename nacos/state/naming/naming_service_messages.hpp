@@ -64,14 +64,13 @@ raft::expected<service_command, codec::decode_error> decode_service_command(std:
 raft::expected<expire_services, codec::decode_error> decode_expire_services(std::string_view bytes);
 raft::expected<change_health, codec::decode_error> decode_change_health(std::string_view bytes);
 
-// What refusals say, word for word as Nacos does: clients and handlers compare them.
+// What refusals say, word for word as Nacos does: clients compare them.
 // nacos/behaviour#services.
 std::string service_exists_text(const service& s);
 std::string service_not_found_text(const service& s);
 std::string service_not_empty_text(const service& s);
 
-/// Starts the rejection of an instance of the wrong kind. A reply has only `refused`, so the routes
-/// match this text, which is Nacos's own.
+/// Starts the rejection of an instance of the wrong kind, as it does in Nacos.
 inline constexpr std::string_view broken_rule_start = "errCode: 400,";
 
 }  // namespace troupe::processors::naming

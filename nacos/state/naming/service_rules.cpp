@@ -1,6 +1,7 @@
 #include "nacos/state/naming/service_rules.hpp"
 
 #include "nacos/state/naming/service_standing.hpp"
+#include "processors/refusals.hpp"
 
 namespace troupe::processors {
 
@@ -17,7 +18,7 @@ void erase(persistence::state_batch& batch, const naming::service& s, const nami
 reply add_service(const naming::service_command& c, raft::log_index index,
                   persistence::state_batch& batch) {
   auto found = look_up(batch, c.service);
-  if (found.known) return reply::refused(naming::service_exists_text(c.service));
+  if (found.known) return rejection(error_reason::exists, naming::service_exists_text(c.service));
   found.record.created_by_user = true;
   touch(batch, c.service, c.stamp, index, found.record);
   return written(true, found.record.revision);
@@ -25,10 +26,11 @@ reply add_service(const naming::service_command& c, raft::log_index index,
 
 reply remove_service(const naming::service_command& c, persistence::state_batch& batch) {
   const auto found = look_up(batch, c.service);
-  if (!found.known) return reply::refused(naming::service_not_found_text(c.service));
+  if (!found.known)
+    return rejection(error_reason::not_found, naming::service_not_found_text(c.service));
   if (!found.well_formed) return malformed_state();
   if (found.record.instances > 0) {
-    return reply::refused(naming::service_not_empty_text(c.service));
+    return rejection(error_reason::not_empty, naming::service_not_empty_text(c.service));
   }
   erase(batch, c.service, c.stamp);
   return written(true, {});

@@ -69,7 +69,7 @@ TEST_CASE("a pause and the limit of one actor are not mistaken for limits that c
   control(s, actor_action::pause, "paused");
   for (const auto* const key : {"full", "paused"}) {
     const auto replied = s.apply(test_shard::call_of(key, {{verb::effect}}));
-    CHECK(is_about_stored_state({replied.code, replied.error, {}}));
+    CHECK(replied.reason == error_reason::app_busy);
   }
 }
 
