@@ -16,7 +16,7 @@ export default defineConfig(
   },
   {
     // These also run in browsers.
-    files: ["src/*.ts", "src/client/**", "src/values/**"],
+    files: ["src/*.ts", "src/client/**", "src/declarations/**", "src/values/**"],
     rules: {
       "no-restricted-imports": ["error", { patterns: ["node:*"] }],
       "no-restricted-globals": ["error", "Buffer", "process", "setImmediate"],

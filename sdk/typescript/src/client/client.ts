@@ -1,10 +1,10 @@
 // Calls the actors and workflows of one app, whichever language implements them.
 
+import { CONNECTION_OPTIONS, type ConnectionOptions } from "../connection.js";
 import {
   checkOptions, type Actor, type ActorDeclaration, type Names, type State,
-} from "../actor.js";
-import { CONNECTION_OPTIONS, type ConnectionOptions } from "../connection.js";
-import type { Workflow, WorkflowDeclaration } from "../workflow.js";
+} from "../declarations/actor.js";
+import type { Workflow, WorkflowDeclaration } from "../declarations/workflow.js";
 import type { Network } from "./network.js";
 import { ActorRef, WorkflowRef } from "./ref.js";
 import { Transport, type RequestOptions } from "./transport.js";

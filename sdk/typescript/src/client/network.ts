@@ -3,7 +3,7 @@
 import { type Fetch, type FetchOptions, fetchTrusting } from "../authority.js";
 import { type Clock, realClock } from "../clock.js";
 import { isInBrowser } from "../connection.js";
-import type { Status } from "../workflow.js";
+import type { Status } from "../declarations/workflow.js";
 import { provingFailures } from "./not-sent.js";
 
 /** Something that may take days to happen. */

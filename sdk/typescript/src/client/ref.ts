@@ -1,13 +1,15 @@
 // Handles to one actor or one workflow run.
 
-import {
-  checkOptions, type Actor, type ActorDeclaration, type Args, type EventOut, type Given,
-  type Names, type ResultOut,
-} from "../actor.js";
 import { pause } from "../clock.js";
+import {
+  checkOptions, type Actor, type ActorDeclaration, type Args, type EventOut, type Given, type Names,
+  type ResultOut,
+} from "../declarations/actor.js";
+import type {
+  InputIn, OutcomeOut, RunDeclaration, Signals, Status,
+} from "../declarations/workflow.js";
 import { TroupeError } from "../errors.js";
 import { errorTypeOf, startCall } from "../tracing.js";
-import type { InputIn, OutcomeOut, RunDeclaration, Signals, Status } from "../workflow.js";
 import { type Awaited, guard } from "./guard.js";
 import type { Goal, Network } from "./network.js";
 import type { Reply, RequestOptions, Transport } from "./transport.js";

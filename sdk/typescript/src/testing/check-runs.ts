@@ -3,11 +3,11 @@
 import { open } from "node:fs/promises";
 import { setImmediate as immediate } from "node:timers/promises";
 import { messageOf } from "../errors.js";
+import { origin } from "../handler/origin.js";
+import type { RunRecord } from "../handler/protocol.js";
 import { decode } from "../saved-text.js";
 import { isPlainObject, parseJson } from "../values/json.js";
 import type { App } from "../worker/app.js";
-import type { RunRecord } from "../worker/protocol.js";
-import { origin } from "../worker/rejections.js";
 import type { Program } from "../worker/worker.js";
 import type { WorkflowCode } from "../workflow/code.js";
 import { driver } from "../workflow/live/driver.js";

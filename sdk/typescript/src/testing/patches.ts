@@ -1,7 +1,7 @@
 // Wraps global functions while tests need that. A wrapper acts only for an app's code, and passes
 // every other call on.
 
-import { originOf, report, watchRejections } from "../worker/rejections.js";
+import { originOf, report, watchRejections } from "../handler/rejections.js";
 
 export type Callable = (...args: unknown[]) => unknown;
 export type Undo = () => void;

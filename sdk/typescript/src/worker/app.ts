@@ -3,19 +3,21 @@
 import {
   checkOptions, type Actor, type ActorDeclaration, type Args, type Names, type ParamsOut,
   type ResponseValue, type ResultIn,
-} from "../actor.js";
+} from "../declarations/actor.js";
+import type {
+  InputOut, OutcomeIn, Workflow, WorkflowDeclaration,
+} from "../declarations/workflow.js";
 import { messageOf } from "../errors.js";
+import type { Context, Handler, QueryContext, Response } from "../handler/context.js";
+import { locationIn } from "../handler/location.js";
+import { escapingLogger } from "../handler/log.js";
+import { watchRejections } from "../handler/rejections.js";
 import { parseJson } from "../values/json.js";
-import type { InputOut, OutcomeIn, Workflow, WorkflowDeclaration } from "../workflow.js";
-import { implementWorkflow } from "../workflow/code.js";
 import type { WorkflowContext, WorkflowFunction } from "../workflow/context.js";
-import type { Context, QueryContext, Response } from "./context.js";
-import { locationIn } from "./location.js";
-import { escapingLogger } from "./log.js";
 import { registrationOf } from "./registration.js";
-import { watchRejections } from "./rejections.js";
-import type { Handler, Implementation } from "./turn.js";
+import type { Implementation } from "./turn.js";
 import { Worker, type Program, type WorkerOptions } from "./worker.js";
+import { implementWorkflow } from "./workflow-types.js";
 
 export interface AppOptions {
   /** Raise it when a declaration or a workflow's steps change. Default: 1. */

@@ -2,9 +2,9 @@
 // without this an invalid start would be accepted, and take its key.
 
 import { InvalidValue } from "../errors.js";
+import type { Item } from "../handler/protocol.js";
 import { shorten } from "../values/json.js";
 import { definitionOf, type Schema, schemasIn } from "../values/schemas.js";
-import type { Item } from "./protocol.js";
 import type { Implementation } from "./turn.js";
 
 const NAMES_CHARACTERS_MAX = 1024;

@@ -1,10 +1,10 @@
 // Reports a client call in a workflow's function, and one that waits for its own handler's end.
 
 import { type Awaited, guard } from "../client/guard.js";
+import { locationIn } from "../handler/location.js";
+import { origin } from "../handler/origin.js";
 import { driver } from "../workflow/live/driver.js";
 import { Execution } from "../workflow/live/execution.js";
-import { locationIn } from "./location.js";
-import { origin } from "./rejections.js";
 
 const FRAMES = 100;
 const warned = new WeakSet<object>();

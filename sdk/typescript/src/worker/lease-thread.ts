@@ -3,9 +3,9 @@
 
 import { writeSync } from "node:fs";
 import { workerData } from "node:worker_threads";
+import { locationIn } from "../handler/location.js";
 import { Connections } from "./http.js";
 import { LeaseList, partOf, RENEW_MS } from "./lease-list.js";
-import { locationIn } from "./location.js";
 
 const REPORT_MS = 1000;
 

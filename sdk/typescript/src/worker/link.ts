@@ -4,12 +4,12 @@ import {
   authorityOf, Credentials, endpointsOf, isRetriable, responseError, type ConnectionOptions,
 } from "../connection.js";
 import { TroupeError } from "../errors.js";
+import { SDK_LEVEL, type ExchangeResponse, type ReadResult } from "../handler/protocol.js";
 import { NodeChoice } from "../node-choice.js";
 import { parseJson } from "../values/json.js";
 import { type Connection, Timeout } from "./http.js";
 import type { Destination } from "./lease-list.js";
 import type { Platform } from "./platform.js";
-import { SDK_LEVEL, type ExchangeResponse, type ReadResult } from "./protocol.js";
 import type { Registration } from "./registration.js";
 
 /** A new app responds when all its shards have leaders. */

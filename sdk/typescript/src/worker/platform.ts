@@ -5,11 +5,11 @@ import { renameSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { Worker as Thread } from "node:worker_threads";
 import { type Clock, realClock } from "../clock.js";
-import type { Logger } from "./context.js";
+import { OWN_FOLDER } from "../handler/location.js";
+import type { Logger } from "../handler/log.js";
 import { type Connection, Connections } from "./http.js";
 import { LeaseList } from "./lease-list.js";
 import { LEASE_SCRIPT } from "./lease-script.js";
-import { OWN_FOLDER } from "./location.js";
 
 export interface Platform {
   readonly clock: Clock;

@@ -1,10 +1,10 @@
 // Writes the body of an app's registration.
 
-import type { Actor } from "../actor.js";
+import type { Actor } from "../declarations/actor.js";
+import { Workflow } from "../declarations/workflow.js";
 import type { Codec } from "../values/codec.js";
 import type { WireFields } from "../values/formats.js";
 import { parseJson, writeJson } from "../values/json.js";
-import { Workflow } from "../workflow.js";
 import { checkedWorkflows } from "./checks.js";
 import type { Implementation } from "./turn.js";
 

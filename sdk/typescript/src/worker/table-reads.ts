@@ -3,10 +3,10 @@
 
 import { pause } from "../clock.js";
 import { messageOf } from "../errors.js";
-import type { Logger } from "./context.js";
+import type { Logger } from "../handler/log.js";
+import type { ReadResult } from "../handler/protocol.js";
 import { FatalError, type Link } from "./link.js";
 import type { Platform } from "./platform.js";
-import type { ReadResult } from "./protocol.js";
 
 interface PendingRead {
   readonly text: string;

@@ -2,22 +2,21 @@
 
 import { AsyncResource } from "node:async_hooks";
 import { inspect } from "node:util";
-import type { Actor } from "../actor.js";
 import { backoffMs } from "../backoff.js";
 import type { Clock } from "../clock.js";
+import type { Actor } from "../declarations/actor.js";
 import { CodedReject, InvalidValue, Reject, Retry, TroupeError } from "../errors.js";
+import { ItemContext, type Handler, type Response, type TurnScope } from "../handler/context.js";
+import { describe } from "../handler/location.js";
+import type { Logger } from "../handler/log.js";
+import { origin, type Origin } from "../handler/origin.js";
+import type { Item, Turn } from "../handler/protocol.js";
+import type { RowCache } from "../handler/row-cache.js";
+import { type Reader, Rows } from "../handler/rows.js";
 import { errorTypeOf, type Span, startWork, within } from "../tracing.js";
 import { countValues, parseJson, shorten } from "../values/json.js";
 import type { RetiredValues } from "../values/retired.js";
-import type { WorkflowCode } from "../workflow/code.js";
-import { ItemContext, type Logger, type Response, type TurnScope } from "./context.js";
-import { describe } from "./location.js";
-import type { Item, Turn } from "./protocol.js";
-import { type Origin, origin } from "./rejections.js";
-import type { RowCache } from "./row-cache.js";
-import { type Reader, Rows } from "./rows.js";
-
-export type Handler = (c: ItemContext, input: unknown) => unknown;
+import type { LiveCode } from "../workflow/live/execution.js";
 
 /** An actor type with its code. */
 export interface Implementation {
@@ -29,7 +28,7 @@ export interface Implementation {
   /** Its handlers replay a workflow's function. */
   readonly isReplay?: boolean;
   /** Only for the type of a workflow's runs. */
-  readonly workflow?: WorkflowCode;
+  readonly workflow?: LiveCode;
   /** Where the user added it, for errors that arise after a handler has returned. */
   readonly location: string | undefined;
 }

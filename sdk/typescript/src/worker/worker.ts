@@ -2,27 +2,26 @@
 // It holds at most `concurrency` turns and attempts of live runs, plus the turns of responses that
 // were already on their way.
 
-import { checkOptions } from "../actor.js";
 import { type Clock, pause } from "../clock.js";
 import {
   CHECK_NODES, CONNECTION_OPTIONS, type ConnectionOptions, endpointsOf,
 } from "../connection.js";
+import { checkOptions } from "../declarations/actor.js";
 import { messageOf } from "../errors.js";
+import { escapingLogger, type Logger } from "../handler/log.js";
+import { SDK_LEVEL, type ExchangeResponse } from "../handler/protocol.js";
+import { RowCache } from "../handler/row-cache.js";
 import { needsLiveRuns } from "../workflow/code.js";
-import { LiveRuns } from "../workflow/live/runs.js";
 import { check } from "./checks.js";
 import { guardClients } from "./client-use.js";
-import type { Logger } from "./context.js";
 import type { Connection } from "./http.js";
 import { type LeaseList, partOf, RENEW_MS } from "./lease-list.js";
 import { FatalError, Link, olderCluster, Rejection, TooLarge } from "./link.js";
-import { escapingLogger } from "./log.js";
+import { LiveRuns } from "./live-runs.js";
 import { type Finished, finishedMember, Outbox } from "./outbox.js";
 import { type Platform, realPlatform } from "./platform.js";
-import { SDK_LEVEL, type ExchangeResponse } from "./protocol.js";
 import type { Registration } from "./registration.js";
 import { listOfTypes, type ServedTypes } from "./served-types.js";
-import { RowCache } from "./row-cache.js";
 import { TableReads } from "./table-reads.js";
 import { TurnRun, type Implementation, type TurnHost } from "./turn.js";
 

@@ -2,34 +2,14 @@
 
 import crypto from "node:crypto";
 import * as z from "zod";
-import { actor, type Actor } from "../actor.js";
+import { checkOptions } from "../declarations/actor.js";
+import type { Workflow } from "../declarations/workflow.js";
 import { StepTimeout } from "../errors.js";
+import { milliseconds } from "../handler/context.js";
+import { describe } from "../handler/location.js";
 import { Codec } from "../values/codec.js";
 import { shorten } from "../values/json.js";
-import { describe } from "../worker/location.js";
-import type { Handler, Implementation } from "../worker/turn.js";
-import type { Workflow } from "../workflow.js";
-import type { UndoAttempt, WorkflowFunction } from "./context.js";
-import type { Execution } from "./live/execution.js";
-import type { Effect, EffectStep, LiveStep } from "./live/step.js";
-import type { Wait } from "./live/waits.js";
-
-/** Lets a simulation see and change what live runs do. All guessing at mistakes is behind it. */
-export interface Probe {
-  /** In place of the effect's action. */
-  attempt(step: EffectStep, attempt: UndoAttempt<unknown>): unknown;
-  /** The function must wait, or has ended. Returns true if this has begun a slice. */
-  review(execution: Execution): boolean;
-  /** Fails the test, for a mistake that a real worker only logs. */
-  fail(text: string): void;
-  /** These two are called while the code that passes the action or starts the step is running. */
-  noteAction(effect: Effect): void;
-  noteStart(step: LiveStep): void;
-  /** Before a wait throws it. */
-  noteFailure(step: LiveStep, error: Error): void;
-  /** The function has returned, although some of its branches still wait. */
-  noteLeftovers(execution: Execution, waits: Wait[], stepsBeforeSlice: number): void;
-}
+import type { ErrorClass, StepOptions, WorkflowFunction } from "./context.js";
 
 export interface WorkflowCode {
   readonly type: Workflow;
@@ -39,8 +19,9 @@ export interface WorkflowCode {
   readonly location: string | undefined;
   /** The app's types, by name. */
   readonly types: ReadonlyMap<string, unknown>;
-  readonly probe?: Probe;
 }
+
+export type EffectOptions = StepOptions & { result?: z.ZodType };
 
 /** `text` is the result as JSON, or the error. */
 export interface StepEnd {
@@ -58,7 +39,9 @@ export const DEADLINE = "deadline";
 export const RUN_RESULT = "troupe_run_result";
 /** The end of the year 9999, as for any timer. */
 export const DUE_MS_MAX = 253_402_300_799_999;
-export const DELAY_OPTIONS = ["retryDelayMinMs", "retryDelayMaxMs", "retryPeriodMs"] as const;
+const DELAY_OPTIONS = ["retryDelayMinMs", "retryDelayMaxMs", "retryPeriodMs"] as const;
+const OPTIONS =
+  ["result", "retries", ...DELAY_OPTIONS, "timeoutMs", "atMostOnce", "limit", "rejects"];
 
 const codecs = new WeakMap<z.ZodType, Codec>();
 
@@ -95,6 +78,32 @@ export function needsLiveRuns(feature: string): TypeError {
     "earlier workflow engine; raise the app's version");
 }
 
+export function checkEffect(action: unknown, options: EffectOptions): void {
+  if (typeof action !== "function") throw new TypeError("a step needs a function, not its result");
+  checkOptions(options, OPTIONS, "a step's options");
+  for (const option of DELAY_OPTIONS) milliseconds(options[option] ?? 0, option);
+  const { retries = 0, timeoutMs = 1, atMostOnce = false, rejects = [] } = options;
+  if (!(typeof retries === "number" && retries >= 0)) {
+    throw new RangeError(`retries must be a number from 0, not ${retries}`);
+  }
+  if (!(milliseconds(timeoutMs, "timeoutMs") >= 1 && timeoutMs <= 24 * HOUR_MS)) {
+    throw new RangeError(`timeoutMs must be from 1 ms to 24 hours, not ${timeoutMs}`);
+  }
+  if (typeof atMostOnce !== "boolean") throw new TypeError("atMostOnce must be true or false");
+  if (!Array.isArray(rejects) || rejects.some((type: { prototype?: object }) => !type?.prototype)) {
+    throw new TypeError("rejects must be an array of classes");
+  }
+}
+
+/** The index of the error's most specific class. */
+export function findListed(
+  error: unknown, rejects: readonly ErrorClass[] = [],
+): number | undefined {
+  const matches = rejects.filter((type) => error instanceof type);
+  const best = matches.find((type) => !matches.some((other) => other.prototype instanceof type));
+  return best && rejects.indexOf(best);
+}
+
 /** The end of a step that has given a result. */
 export function outcomeWith(value: unknown, encode: (value: unknown) => string): StepEnd {
   try {
@@ -106,7 +115,7 @@ export function outcomeWith(value: unknown, encode: (value: unknown) => string):
   }
 }
 
-const effectRequest = z.object({
+export const effectRequest = z.object({
   run: z.string(),
   version: z.uint32(),
   step: z.uint32(),
@@ -117,29 +126,6 @@ export type EffectRequest = z.output<typeof effectRequest>;
 
 export function stepTypeOf(workflow: string): string {
   return `${workflow}_step`;
-}
-
-/**
- * A workflow's actor types: its runs, and the actors that run the effects of the released engine.
- * Only that engine gets ordinary turns, so the first of them loads it.
- */
-export function implementWorkflow(code: WorkflowCode): Implementation[] {
-  let loaded: ReadonlyMap<string, Handler>[] | undefined;
-  const implement = (type: Actor, index: number): Implementation => {
-    const names = [...type.messages.keys(), ...type.responses.keys()];
-    const handlers = new Map(names.map((name): [string, Handler] => [name, async (c, input) => {
-      loaded ??= (await import("./released/handlers.js")).handlersOf(code);
-      return loaded[index]?.get(name)?.(c, input);
-    }]));
-    return { type, handlers, isReplay: true, retryExceptions: false, location: code.location };
-  };
-  const result = z.object({ state: z.string(), text: z.string() });
-  const internal = { run: { params: effectRequest, result } };
-  return [
-    { ...implement(code.type, 0), workflow: code },
-    { ...implement(actor(stepTypeOf(code.type.name), { internal }), 1),
-      timeoutMs: code.stepTimeoutMs },
-  ];
 }
 
 /** The name of a call that starts a run without a parent. */

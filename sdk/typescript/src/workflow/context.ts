@@ -1,10 +1,12 @@
 // What a workflow's function can do.
 
 import type * as z from "zod";
-import type { Actor, ActorDeclaration, Args, Given, Names, ResultOut } from "../actor.js";
+import type {
+  Actor, ActorDeclaration, Args, Given, Names, ResultOut,
+} from "../declarations/actor.js";
 import type {
   InputIn, OutcomeOut, ProgressIn, Signals, Status, Workflow, WorkflowDeclaration,
-} from "../workflow.js";
+} from "../declarations/workflow.js";
 
 type Commands<D> = Names<D, "api" | "internal">;
 
@@ -55,26 +57,6 @@ export interface FunctionStep<T> extends BaseStep<T> {
 export interface Step<T> extends BaseStep<T> {
   /** Waits for at most this long, and then throws StepTimeout. You can wait again. */
   within(ms: number): Promise<T>;
-}
-
-/** One attempt of a step's function, which gets it from `attempt()`. */
-export interface Attempt {
-  /** The same for all attempts of this step, also after `resume`. Pass it to external systems. */
-  readonly key: string;
-  /** From 1. */
-  readonly number: number;
-  /** Aborted at the step's timeout, by `step.cancel`, and when the run is stopped or terminated. */
-  readonly signal: AbortSignal;
-  /** Sends an event to the run's watchers, such as progress. It is not part of the journal. */
-  readonly publish: (value: unknown) => void;
-}
-
-/** One attempt of an undo or cleanup step. */
-export interface UndoAttempt<T> extends Attempt {
-  /** The `key` that the undone action got, or "" for a call or child. */
-  readonly undoneKey: string;
-  /** Of the undone step. Undefined if its outcome is unknown. */
-  readonly result: T | undefined;
 }
 
 export interface RetryOptions {

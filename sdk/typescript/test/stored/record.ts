@@ -2,7 +2,7 @@
 // folder into that package, and set TROUPE_SIMULATOR.
 
 import { Simulation } from "troupe/testing";
-import type { RunTurn } from "#lib/worker/protocol.js";
+import type { RunTurn } from "#lib/handler/protocol.js";
 import { LiveRun } from "#lib/workflow/live/run.js";
 import { appWith, CANCELLED, DAY_MS, Job, PROGRAMS } from "./programs.js";
 

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import type { Page, Turn } from "#lib/worker/protocol.js";
-import { CachedReader, RowCache } from "#lib/worker/row-cache.js";
+import type { Page, Turn } from "#lib/handler/protocol.js";
+import { CachedReader, RowCache } from "#lib/handler/row-cache.js";
 
 type Read = Record<"do" | "type" | "key" | "table" | "stamp", string> &
   { row?: number; since?: string };

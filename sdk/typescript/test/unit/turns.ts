@@ -2,9 +2,9 @@
 
 import type { App, Logger } from "troupe";
 import { realClock as clock } from "#lib/clock.js";
+import type { Item, Turn } from "#lib/handler/protocol.js";
+import type { Reader } from "#lib/handler/rows.js";
 import { parseJson } from "#lib/values/json.js";
-import type { Item, Turn } from "#lib/worker/protocol.js";
-import type { Reader } from "#lib/worker/rows.js";
 import { TurnRun } from "#lib/worker/turn.js";
 
 interface Action {

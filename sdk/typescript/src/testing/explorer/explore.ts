@@ -1,9 +1,9 @@
 // Runs a test for each plan that the simulator generates or shrinks.
 
-import { checkOptions } from "../../actor.js";
+import { checkOptions } from "../../declarations/actor.js";
 import { messageOf } from "../../errors.js";
+import { locationIn } from "../../handler/location.js";
 import type { App } from "../../worker/app.js";
-import { locationIn } from "../../worker/location.js";
 import { isAssertion, Nondeterminism, WorkflowMistake } from "../simulation/probe.js";
 import type { SimulationOptions } from "../simulation/simulation.js";
 import { Simulator, SimulatorError } from "../simulation/simulator.js";

@@ -1,11 +1,11 @@
 // Writes the lines of a trial's timeline: what handlers, attempts and runs have done.
 
 import { inspect } from "node:util";
-import type { Actor } from "../../actor.js";
+import type { Actor } from "../../declarations/actor.js";
 import { messageOf, Reject, Retry } from "../../errors.js";
+import type { ItemContext } from "../../handler/context.js";
+import { describe, splitDetails } from "../../handler/location.js";
 import { parseJson, writeJson } from "../../values/json.js";
-import type { ItemContext } from "../../worker/context.js";
-import { describe, splitDetails } from "../../worker/location.js";
 import { DEADLINE } from "../../workflow/code.js";
 import type { Execution } from "../../workflow/live/execution.js";
 import { describeRequest, type Delivery, type Request } from "../../workflow/live/journal.js";

@@ -1,15 +1,15 @@
 // One run of an exploration: what the test declares, the plan's faults of workers, and the checks.
 
-import type {
-  Actor, ActorDeclaration, Names, ParamsIn, ParamsOut, ResultOut, State,
-} from "../../actor.js";
 import type { Client } from "../../client/client.js";
 import { errorOf } from "../../connection.js";
+import type {
+  Actor, ActorDeclaration, Names, ParamsIn, ParamsOut, ResultOut, State,
+} from "../../declarations/actor.js";
 import { messageOf, type TroupeError } from "../../errors.js";
+import { checkKey } from "../../handler/context.js";
+import { locationIn } from "../../handler/location.js";
 import { parseJson } from "../../values/json.js";
 import type { App } from "../../worker/app.js";
-import { checkKey } from "../../worker/context.js";
-import { locationIn } from "../../worker/location.js";
 import { randomOf } from "../../workflow/code.js";
 import type { Fault, Stub } from "../simulation/faults.js";
 import { Simulation, type SimulationOptions } from "../simulation/simulation.js";

@@ -4,13 +4,17 @@
 import { AsyncLocalStorage, createHook } from "node:async_hooks";
 import { performance } from "node:perf_hooks";
 import timers from "node:timers";
-import { locationIn } from "../../worker/location.js";
+import { locationIn } from "../../handler/location.js";
 import { isThenable } from "../../worker/turn.js";
 import { shared } from "../patches.js";
-import type { Process } from "./world.js";
 
 /** Node.js has no public way to read a timer's delay. */
 type Timer = NodeJS.Timeout & { _idleTimeout?: number; _destroyed?: boolean };
+
+/** The simulated process in which an activity runs. */
+interface Owner {
+  readonly world: { readonly timeMs: number; fail(error: unknown): void };
+}
 
 export class Activity {
   /** How many of its calls wait for the simulation. */
@@ -22,7 +26,7 @@ export class Activity {
   /** Each with the stack of its creation. */
   readonly timers = new Map<Timer, Error>();
 
-  constructor(readonly label: string, readonly process: Process) {}
+  constructor(readonly label: string, readonly process: Owner) {}
 }
 
 /** For the work that leaves no trace in the lists below. */
@@ -100,7 +104,7 @@ export class Activities {
     return [...this.#pending].map(({ label }) => label);
   }
 
-  run(label: string, process: Process, body: () => unknown): unknown {
+  run(label: string, process: Owner, body: () => unknown): unknown {
     const activity = new Activity(label, process);
     this.#pending.add(activity);
     return storage.run(activity, observing, body, () => {
@@ -111,7 +115,7 @@ export class Activities {
   }
 
   /** Forgets those of a killed process, unless their I/O is still in progress. */
-  forget(process: Process): void {
+  forget(process: Owner): void {
     for (const one of this.#pending) {
       if (one.process === process && (one.isParked || one.virtualWaits > 0)) {
         this.#pending.delete(one);

@@ -1,6 +1,6 @@
 // What a test or a plan has asked to happen to steps and handlers, by their names.
 
-import type { UndoAttempt } from "../../workflow/context.js";
+import type { UndoAttempt } from "../../handler/origin.js";
 
 /** `undoneKey` and `result` are only for an undo step. */
 export interface StubAttempt extends UndoAttempt<unknown> {

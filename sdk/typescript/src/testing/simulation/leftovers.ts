@@ -2,8 +2,7 @@
 
 import { awaitersOf } from "../../workflow/live/awaiters.js";
 import type { Execution } from "../../workflow/live/execution.js";
-import type { LiveStep } from "../../workflow/live/step.js";
-import type { Wait } from "../../workflow/live/waits.js";
+import type { LiveStep, Wait } from "../../workflow/live/step.js";
 import type { ForgottenBranches } from "./forgotten-branches.js";
 
 const NAMED_STEPS_MAX = 5;

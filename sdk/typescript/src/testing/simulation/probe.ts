@@ -2,19 +2,18 @@
 // replays, and passes what happens to an exploration.
 
 import { AsyncResource } from "node:async_hooks";
-import type { Actor } from "../../actor.js";
+import type { Actor } from "../../declarations/actor.js";
 import { Reject, Retry } from "../../errors.js";
-import type { ItemContext } from "../../worker/context.js";
-import { describe } from "../../worker/location.js";
-import { isRetried, type Handler, type Implementation } from "../../worker/turn.js";
+import type { Handler, ItemContext } from "../../handler/context.js";
+import { describe } from "../../handler/location.js";
+import type { UndoAttempt } from "../../handler/origin.js";
+import { isRetried, type Implementation } from "../../worker/turn.js";
 import type { Program } from "../../worker/worker.js";
-import { never, type Probe } from "../../workflow/code.js";
-import type { UndoAttempt } from "../../workflow/context.js";
-import type { Execution, RunView } from "../../workflow/live/execution.js";
+import { never } from "../../workflow/code.js";
+import type { Execution, Probe, RunView } from "../../workflow/live/execution.js";
 import { argumentsOf } from "../../workflow/live/plans.js";
 import { isAtMostOnce } from "../../workflow/live/repairs.js";
-import type { Effect, EffectStep, LiveStep } from "../../workflow/live/step.js";
-import type { Wait } from "../../workflow/live/waits.js";
+import type { Effect, EffectStep, LiveStep, Wait } from "../../workflow/live/step.js";
 import { currentActivity, observing, type Activities } from "./activities.js";
 import { noteReceivers } from "./captures.js";
 import type { Fault, Faults } from "./faults.js";

@@ -4,7 +4,8 @@
 // the cost grows linearly.
 
 import { resultCodec } from "../../workflow/code.js";
-import { Execution, type Ending } from "../../workflow/live/execution.js";
+import type { Ending } from "../../workflow/live/ending.js";
+import { Execution } from "../../workflow/live/execution.js";
 import type { Effect } from "../../workflow/live/step.js";
 import { differenceOf, noteReceivers } from "./captures.js";
 import { sourceOf } from "./closures.js";

@@ -1,18 +1,21 @@
 // A cluster in virtual time, with an app's ordinary client and workers in this process.
 
-import { checkOptions, type Actor, type ActorDeclaration, type State } from "../../actor.js";
 import { Client } from "../../client/client.js";
 import { Transport } from "../../client/transport.js";
+import {
+  checkOptions, type Actor, type ActorDeclaration, type State,
+} from "../../declarations/actor.js";
+import type { Status } from "../../declarations/workflow.js";
 import { Reject, TroupeError } from "../../errors.js";
+import { milliseconds } from "../../handler/context.js";
+import type { Logger } from "../../handler/log.js";
 import { parseJson } from "../../values/json.js";
 import type { App } from "../../worker/app.js";
-import { milliseconds, type Logger } from "../../worker/context.js";
 import type { WorkerOptions } from "../../worker/worker.js";
-import type { Status } from "../../workflow.js";
-import { watchLateChanges } from "../late-changes.js";
 import { claimRejections, type Undo } from "../patches.js";
 import { Activities, watchActivities } from "./activities.js";
 import { Faults, type Stub } from "./faults.js";
+import { watchLateChanges } from "./late-changes.js";
 import { watchInstanceOf } from "./lost-errors.js";
 import { endpointOf, networkOf } from "./network.js";
 import { sleepIn, WorkerProbe, type Observer } from "./probe.js";

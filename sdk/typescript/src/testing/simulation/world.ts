@@ -113,7 +113,7 @@ export class World {
 
   get current(): Process {
     const process = currentActivity()?.process;
-    return process?.world === this ? process : this.test;
+    return process instanceof Process && process.world === this ? process : this.test;
   }
 
   detached<T>(body: () => T): T {

@@ -1,16 +1,32 @@
 // The `w` of a live run: the untyped implementation of WorkflowContext.
 
-import type { Actor } from "../../actor.js";
+import type { Actor } from "../../declarations/actor.js";
+import type { Workflow } from "../../declarations/workflow.js";
 import { isPlainObject } from "../../values/json.js";
-import type { Workflow } from "../../workflow.js";
-import { never, resultCodec } from "../code.js";
-import type { Execution } from "./execution.js";
+import { never, resultCodec, type EffectOptions } from "../code.js";
 import {
   planChild, planDetachedChild, planMessage, planResult, planSignal, planSleep, planStep,
-  type EffectOptions,
 } from "./plans.js";
 import { currentScope } from "./scope.js";
-import { LiveStep } from "./step.js";
+import { LiveStep, type Effect, type Plan, type RunInfo } from "./step.js";
+
+/** The execution, as its `w` sees it. */
+export interface ContextHost {
+  readonly run: RunInfo;
+  readonly shouldRestart: boolean;
+  readonly isReplaying: boolean;
+  readonly nextPlace: Pick<Effect, "index" | "nowMs">;
+  readTime(): number;
+  random(): number;
+  log(text: string): void;
+  checkNotInStep(action: string): void;
+  setProgress(text: string): void;
+  start(plan: Plan): LiveStep;
+  race(steps: readonly LiveStep[]): Promise<number>;
+  shielded(scope: () => unknown): Promise<unknown>;
+  restart(input: string): void;
+  throwCancelled(): void;
+}
 
 const PROGRESS_BYTES_MAX = 16 * 1024;
 
@@ -18,9 +34,9 @@ const PROGRESS_BYTES_MAX = 16 * 1024;
 export class LiveContext {
   readonly key: string;
   readonly version: number;
-  readonly #execution: Execution;
+  readonly #execution: ContextHost;
 
-  constructor(execution: Execution) {
+  constructor(execution: ContextHost) {
     this.#execution = execution;
     this.key = execution.run.key;
     this.version = execution.run.version;

@@ -3,7 +3,7 @@
 // continues outside its own slice has awaited something that is no step.
 
 import { AsyncResource, createHook } from "node:async_hooks";
-import { origin } from "../../worker/rejections.js";
+import { origin } from "../../handler/origin.js";
 import type { Races } from "./races.js";
 
 export interface Job {

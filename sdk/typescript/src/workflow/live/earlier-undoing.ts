@@ -1,12 +1,10 @@
 // Where a journal without rules 8 differs from undoing.ts. Stored runs depend on each decision.
 
-import type { Ending } from "./execution.js";
+import { cancelledEnding, type Ending } from "./ending.js";
 import { planSleep, planUndoOfChild } from "./plans.js";
 import { repairOf } from "./repairs.js";
 import type { LiveStep } from "./step.js";
-import {
-  cancelledEnding, mayNeedUndo, reportStep, type Undo, Undoing, withDropped,
-} from "./undoing.js";
+import { mayNeedUndo, reportStep, type Undo, Undoing, withDropped } from "./undoing.js";
 
 /** The engine ends this sleep once nothing runs in the held children. */
 const CHILDREN_WAIT = "children";

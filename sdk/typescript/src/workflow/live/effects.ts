@@ -9,17 +9,18 @@ import { inspect } from "node:util";
 import { backoffMs } from "../../backoff.js";
 import type { Clock } from "../../clock.js";
 import { Reject, Retry } from "../../errors.js";
+import { causesOf, describe, detailsOf, withDetails } from "../../handler/location.js";
+import { origin, type RunScope, type UndoAttempt } from "../../handler/origin.js";
+import type { FailureCause } from "../../handler/protocol.js";
 import { errorTypeOf, type Span, startWork, within } from "../../tracing.js";
 import { shorten } from "../../values/json.js";
 import { writeUntyped } from "../../values/tagged.js";
-import { causesOf, describe, detailsOf, withDetails } from "../../worker/location.js";
-import type { FailureCause } from "../../worker/protocol.js";
-import { origin, type RunScope } from "../../worker/rejections.js";
-import { hash, HOUR_MS, LATE_MS, outcomeWith, randomOf, type StepEnd } from "../code.js";
-import type { UndoAttempt } from "../context.js";
+import {
+  findListed, hash, HOUR_MS, LATE_MS, outcomeWith, randomOf, type StepEnd,
+} from "../code.js";
 import type { RunView } from "./execution.js";
 import { argumentsOf } from "./plans.js";
-import { findListed, rejectionOf } from "./rejection.js";
+import { rejectionOf } from "./rejection.js";
 import type { EffectStep, LiveStep } from "./step.js";
 
 interface Running {

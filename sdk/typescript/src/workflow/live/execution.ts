@@ -22,58 +22,72 @@
 // A journal keeps the rules with which it began. A new one has *rules 8*, once the cluster is at
 // that feature level. The conditions on `hasRules8`, `isStrict` and `stops` serve the others.
 //
+// The parts of an execution do not import this file. Each declares what it needs of the execution,
+// such as `StepHost` in step.ts.
+//
 // An execution with a `finder` is a *replica*, which only replays. Simulations use it, as does
 // unseen.ts.
 
 import { AsyncResource } from "node:async_hooks";
-import type { Actor } from "../../actor.js";
+import type { Actor } from "../../declarations/actor.js";
 import {
   Interrupted, InvalidValue, Reject, RunCancelled, StepFailed, StepTimeout, StepUncertain,
 } from "../../errors.js";
+import { describe, detailsOf, locationIn, splitDetails } from "../../handler/location.js";
+import { origin, type RunScope, type UndoAttempt } from "../../handler/origin.js";
 import type { Codec } from "../../values/codec.js";
 import { parseJson, shorten } from "../../values/json.js";
-import type { Logger } from "../../worker/context.js";
-import { describe, detailsOf, locationIn, splitDetails } from "../../worker/location.js";
-import { origin, type RunScope } from "../../worker/rejections.js";
 import {
-  DEADLINE, divergence, never, randomOf, resultCodec, timeoutOf, type WorkflowCode,
+  DEADLINE, divergence, never, randomOf, resultCodec, timeoutOf, type EffectOptions,
+  type WorkflowCode,
 } from "../code.js";
 import { watchHandlers } from "./awaiters.js";
-import { LiveContext } from "./context.js";
+import { LiveContext, type ContextHost } from "./context.js";
 import { driver, type Group } from "./driver.js";
 import { EarlierUndoing } from "./earlier-undoing.js";
+import { cancelledEnding, type Ending, type Repair } from "./ending.js";
 import {
-  describeRequest, type Delivery, type Journal, type Notice, type Place, type Verdict,
+  describeRequest, type Delivery, type Notice, type Place, type Verdict,
 } from "./journal.js";
-import { planMessage, planSleep, planStep, type EffectOptions } from "./plans.js";
+import { planMessage, planSleep, planStep } from "./plans.js";
 import { Races } from "./races.js";
 import { errorOf, mismatchOf } from "./rejection.js";
-import { Failures, hasReached, type Repair } from "./repairs.js";
+import { Failures, hasReached } from "./repairs.js";
 import { currentScope } from "./scope.js";
 import { canTrace, SignalTakers } from "./signal-takers.js";
-import { LiveStep, type Effect, type Plan } from "./step.js";
-import { cancelledEnding, Undoing } from "./undoing.js";
-import { rehearse, Unseen, type Omission } from "./unseen.js";
+import {
+  LiveStep, type Effect, type EffectStep, type Plan, type RunInfo, type StepHost, type Wait,
+} from "./step.js";
+import { Undoing, type UndoingHost } from "./undoing.js";
+import { rehearse, Unseen, type Omission, type Original, type Replica } from "./unseen.js";
 import { Waits, type Candidate } from "./waits.js";
 
-export interface Ending {
-  kind: "completed" | "failed" | "stuck" | "restart";
-  /** The result, the error or the next input. */
-  text: string;
-  repair?: Repair;
+/** Lets a simulation see and change what live runs do. All guessing at mistakes is behind it. */
+export interface Probe {
+  /** In place of the effect's action. */
+  attempt(step: EffectStep, attempt: UndoAttempt<unknown>): unknown;
+  /** The function must wait, or has ended. Returns true if this has begun a slice. */
+  review(execution: Execution): boolean;
+  /** Fails the test, for a mistake that a real worker only logs. */
+  fail(text: string): void;
+  /** These two are called while the code that passes the action or starts the step is running. */
+  noteAction(effect: Effect): void;
+  noteStart(step: LiveStep): void;
+  /** Before a wait throws it. */
+  noteFailure(step: LiveStep, error: Error): void;
+  /** The function has returned, although some of its branches still wait. */
+  noteLeftovers(execution: Execution, waits: Wait[], stepsBeforeSlice: number): void;
+}
+
+export interface LiveCode extends WorkflowCode {
+  readonly probe?: Probe;
 }
 
 /** The run, as its executions see it. */
-export interface RunView {
-  readonly code: WorkflowCode;
-  readonly key: string;
-  readonly version: number;
+export interface RunView extends RunInfo {
+  readonly code: LiveCode;
   readonly seed: string;
   readonly traceparent?: string;
-  readonly journal: Journal;
-  /** Such as `Trip "t1"`. */
-  readonly label: string;
-  readonly log: Logger;
   /** Cluster time. */
   clockMs(): number;
   /** Drops the run if another worker may have it by now. */
@@ -125,7 +139,7 @@ function isDeclared(error: unknown): boolean {
     ![TypeError, RangeError, ReferenceError, SyntaxError].some((type) => error instanceof type);
 }
 
-export class Execution {
+export class Execution implements ContextHost, StepHost, UndoingHost, Original<Execution>, Replica {
   readonly steps: LiveStep[] = [];
   /** Of the run, after any undo steps. */
   ending: Ending | undefined;

@@ -3,8 +3,8 @@
 // its own objects. Independent of the workflow's function.
 
 import { messageOf } from "../../errors.js";
+import { SDK_LEVEL, type FailureCause, type RunRecord } from "../../handler/protocol.js";
 import { shorten, writeJson } from "../../values/json.js";
-import { SDK_LEVEL, type FailureCause, type RunRecord } from "../../worker/protocol.js";
 import { DETACH, UNDO_CHILD, type StepEnd } from "../code.js";
 import type { Rejection } from "./rejection.js";
 

@@ -1,25 +1,21 @@
 // Checks what a workflow's function asks for, and encodes it for the journal.
 
 import { AsyncResource } from "node:async_hooks";
-import type * as z from "zod";
-import { checkOptions, type Actor } from "../../actor.js";
+import { checkOptions, type Actor } from "../../declarations/actor.js";
+import type { Workflow } from "../../declarations/workflow.js";
+import { checkKey, checkReceiver, milliseconds } from "../../handler/context.js";
 import { inside, parseJson, writeJson, writeString } from "../../values/json.js";
 import { readUntyped, writeEssence, writeExactly } from "../../values/tagged.js";
-import { checkKey, checkReceiver, milliseconds } from "../../worker/context.js";
-import type { Workflow } from "../../workflow.js";
 import {
-  DELAY_OPTIONS, DETACH, DUE_MS_MAX, hash, HOUR_MS, resultCodec, RUN_RESULT, UNDO_CHILD,
-  type WorkflowCode,
+  checkEffect, DETACH, DUE_MS_MAX, hash, HOUR_MS, resultCodec, RUN_RESULT, UNDO_CHILD,
+  type EffectOptions, type WorkflowCode,
 } from "../code.js";
-import type { Limit, StepOptions } from "../context.js";
+import type { Limit } from "../context.js";
 import { ARGUMENTS_MARK, type Entry } from "./journal.js";
 import type { Effect, Plan } from "./step.js";
 
-export type EffectOptions = StepOptions & { result?: z.ZodType };
 type Place = Pick<Effect, "index" | "nowMs">;
 
-const OPTIONS =
-  ["result", "retries", ...DELAY_OPTIONS, "timeoutMs", "atMostOnce", "limit", "rejects"];
 const NAME_BYTES_MAX = 256;
 const NAME_PREFIX_BYTES = 200;
 const SHOWN_BYTES_MAX = 4096;
@@ -51,24 +47,6 @@ function recordedName(name: string): string {
   if (Buffer.byteLength(name) <= NAME_BYTES_MAX) return name;
   const prefix = Buffer.from(name).subarray(0, NAME_PREFIX_BYTES);
   return `${new TextDecoder().decode(prefix, { stream: true })}~${hash(name)}`;
-}
-
-/** For both engines. */
-export function checkEffect(action: unknown, options: EffectOptions): void {
-  if (typeof action !== "function") throw new TypeError("a step needs a function, not its result");
-  checkOptions(options, OPTIONS, "a step's options");
-  for (const option of DELAY_OPTIONS) milliseconds(options[option] ?? 0, option);
-  const { retries = 0, timeoutMs = 1, atMostOnce = false, rejects = [] } = options;
-  if (!(typeof retries === "number" && retries >= 0)) {
-    throw new RangeError(`retries must be a number from 0, not ${retries}`);
-  }
-  if (!(milliseconds(timeoutMs, "timeoutMs") >= 1 && timeoutMs <= 24 * HOUR_MS)) {
-    throw new RangeError(`timeoutMs must be from 1 ms to 24 hours, not ${timeoutMs}`);
-  }
-  if (typeof atMostOnce !== "boolean") throw new TypeError("atMostOnce must be true or false");
-  if (!Array.isArray(rejects) || rejects.some((type: { prototype?: object }) => !type?.prototype)) {
-    throw new TypeError("rejects must be an array of classes");
-  }
 }
 
 /** Most steps return nothing, so that has the plain text, and null needs a tag. */

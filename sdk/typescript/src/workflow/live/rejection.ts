@@ -17,15 +17,6 @@ export interface Rejection {
 
 const CHARACTERS_MAX = 64 * 1024;
 
-/** The index of the error's most specific class. */
-export function findListed(
-  error: unknown, rejects: readonly ErrorClass[] = [],
-): number | undefined {
-  const matches = rejects.filter((type) => error instanceof type);
-  const best = matches.find((type) => !matches.some((other) => other.prototype instanceof type));
-  return best && rejects.indexOf(best);
-}
-
 export function rejectionOf(
   error: Error, listed: number, rejects: readonly ErrorClass[] = [],
 ): Rejection {

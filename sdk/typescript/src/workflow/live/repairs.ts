@@ -1,16 +1,10 @@
 // Names the steps that a repair repeats ("Resuming" in docs/specification/workflows.md).
 
 import { StepUncertain } from "../../errors.js";
-import { causesOf } from "../../worker/location.js";
+import { causesOf } from "../../handler/location.js";
+import type { Repair } from "./ending.js";
 import { NAMED_STEPS_MAX, type Place } from "./journal.js";
 import type { LiveStep } from "./step.js";
-
-/** Members of a stuck or failed `end`. */
-export interface Repair {
-  steps: number[];
-  caught?: boolean;
-  can_undo?: boolean;
-}
 
 export function repairOf(steps: readonly LiveStep[]): Repair {
   return { steps: steps.slice(0, NAMED_STEPS_MAX).flatMap(({ entry }) => entry?.number ?? []) };

@@ -1,15 +1,14 @@
 // One period of ownership of a run: takes its turns, and finishes them with appends.
 
 import type { Clock } from "../../clock.js";
+import type { Logger } from "../../handler/log.js";
+import type { RunRecord, RunTurn } from "../../handler/protocol.js";
 import { shorten } from "../../values/json.js";
-import type { Logger } from "../../worker/context.js";
-import type { RunRecord, RunTurn } from "../../worker/protocol.js";
-import type { WorkflowCode } from "../code.js";
 import type { Job } from "./driver.js";
 import { Effects } from "./effects.js";
-import { Execution, type Ending, type RunView } from "./execution.js";
+import type { Ending, Repair } from "./ending.js";
+import { Execution, type LiveCode, type RunView } from "./execution.js";
 import { Journal } from "./journal.js";
-import type { Repair } from "./repairs.js";
 import type { LiveStep } from "./step.js";
 
 export interface RunHost {
@@ -41,7 +40,7 @@ class Contents implements RunView {
   readonly effects: Effects;
   /** Undefined until the whole journal has arrived. */
   execution: Execution | undefined;
-  readonly code: WorkflowCode;
+  readonly code: LiveCode;
   readonly key: string;
   readonly label: string;
   readonly log: Logger;
@@ -106,7 +105,7 @@ export class LiveRun implements Job {
   #isEndSent = false;
   #isStuckLogged = false;
 
-  constructor(readonly code: WorkflowCode, { key, run }: RunTurn, host: RunHost) {
+  constructor(readonly code: LiveCode, { key, run }: RunTurn, host: RunHost) {
     this.key = key;
     this.label = `${code.type.name} ${JSON.stringify(key)}`;
     this.#host = host;

@@ -1,8 +1,8 @@
 // Lets any code find the workflow or the attempt that has called it.
 
-import { origin, type RunScope } from "../../worker/rejections.js";
-import type { WorkflowDeclaration } from "../../workflow.js";
-import type { UndoAttempt, WorkflowContext } from "../context.js";
+import type { WorkflowDeclaration } from "../../declarations/workflow.js";
+import { origin, type RunScope, type UndoAttempt } from "../../handler/origin.js";
+import type { WorkflowContext } from "../context.js";
 
 export function currentScope(): RunScope | undefined {
   const scope = origin.getStore();

@@ -1,14 +1,14 @@
 // A step, as one execution of a workflow's function holds it.
 
 import type { AsyncResource } from "node:async_hooks";
-import { withoutDetails } from "../../worker/location.js";
-import { RUN_RESULT } from "../code.js";
+import { withoutDetails } from "../../handler/location.js";
+import type { Logger } from "../../handler/log.js";
+import { RUN_RESULT, type WorkflowCode } from "../code.js";
 import type { Step, StepOptions } from "../context.js";
 import { watchHandlers } from "./awaiters.js";
 import { Contender, type Group } from "./driver.js";
-import type { Execution } from "./execution.js";
-import { describeRequest, type Entry, type Request } from "./journal.js";
-import type { Wait } from "./waits.js";
+import type { Ending } from "./ending.js";
+import { describeRequest, type Entry, type Journal, type Request } from "./journal.js";
 
 /** A step's function, its *action*, where the workflow has passed it. */
 export interface Effect {
@@ -38,6 +38,48 @@ export interface Plan {
 
 /** A step that has an effect and a record. */
 export type EffectStep = LiveStep & { entry: Entry; plan: { effect: Effect } };
+
+/** Ends with the first of its steps. */
+export interface Wait {
+  readonly steps: readonly LiveStep[];
+  /** It needs only the index of that step, and no result. */
+  readonly isRace: boolean;
+  /** It was made in a shield, and not only for an error handler. */
+  readonly isShielded: boolean;
+  /** The function that resolves its promise. */
+  readonly settle: (value: never) => void;
+  resolve(index: number): void;
+  reject(error: unknown): void;
+}
+
+/** The run, as the parts of an execution see it. */
+export interface RunInfo {
+  readonly code: WorkflowCode;
+  readonly key: string;
+  readonly version: number;
+  readonly journal: Journal;
+  /** Such as `Trip "t1"`. */
+  readonly label: string;
+  readonly log: Logger;
+}
+
+/** The execution, as a step and the code that holds one see it. */
+export interface StepHost {
+  readonly run: RunInfo;
+  readonly steps: readonly LiveStep[];
+  readonly ending: Ending | undefined;
+  readonly hasRules8: boolean;
+  readonly nowMs: number;
+  resultOf(step: LiveStep): Promise<unknown>;
+  memberOf(step: LiveStep, group: Group): Promise<unknown>;
+  observe(step: LiveStep): Promise<unknown>;
+  within(step: LiveStep, ms: number): Promise<unknown>;
+  addUndo(step: LiveStep, kind: "undo" | "cleanup", args: unknown[], options: StepOptions): void;
+  withdraw(step: LiveStep): void;
+  offer(number: number): void;
+  decode(step: LiveStep): unknown;
+  suspect(what: string): void;
+}
 
 type Settled<T> = ((value: unknown) => T | PromiseLike<T>) | null;
 
@@ -82,7 +124,7 @@ export class LiveStep extends Contender implements Step<unknown> {
 
   /** A step without an entry was started too late, and has no record. */
   constructor(
-    readonly execution: Execution,
+    readonly execution: StepHost,
     readonly plan: Plan,
     readonly isShielded: boolean,
     readonly entry?: Entry,

@@ -2,13 +2,30 @@
 // it, and then takes the undo and cleanup steps one at a time, in reverse order. Work that nothing
 // undoes becomes a dead letter.
 
-import { RunCancelled } from "../../errors.js";
 import { shorten } from "../../values/json.js";
-import type { Ending, Execution } from "./execution.js";
+import { cancelledEnding, type Ending } from "./ending.js";
 import { NAMED_STEPS_MAX } from "./journal.js";
 import { planSleep, planUndoOfChild } from "./plans.js";
 import { repairOf } from "./repairs.js";
-import type { LiveStep, Plan } from "./step.js";
+import type { LiveStep, Plan, RunInfo } from "./step.js";
+
+/** The execution, as its undoing sees it. */
+export interface UndoingHost {
+  readonly run: RunInfo;
+  readonly steps: readonly LiveStep[];
+  readonly ending: Ending | undefined;
+  readonly hasRules8: boolean;
+  readonly hasRefusedStep: boolean;
+  readonly unseen: { isLate(step: LiveStep): boolean };
+  record(plan: Plan, isShielded: boolean): LiveStep;
+  watch(step: LiveStep, how: "read" | "peek"): void;
+  decode(step: LiveStep): unknown;
+  beginUndoing(steps: readonly LiveStep[], error: string): void;
+  stopEffects(): void;
+  stopGivenUp(steps: readonly LiveStep[]): void;
+  skipsUndo(step: LiveStep): boolean;
+  isCancelledByNow(): boolean;
+}
 
 /** The engine ends this sleep once nothing runs that the undo steps could overtake. */
 const STOPPING = "stopping";
@@ -34,10 +51,6 @@ export function withDropped(ending: Ending, stopped: readonly LiveStep[]): Endin
     (kind === "effect" && entry?.attempts === 0 && !isWithdrawn ? entry.number : []));
   const steps = [...new Set([...ending.repair.steps, ...dropped])].slice(0, NAMED_STEPS_MAX);
   return { ...ending, repair: { ...ending.repair, steps } };
-}
-
-export function cancelledEnding(): Ending {
-  return { kind: "failed", text: new RunCancelled().message };
 }
 
 /** Makes a step that has ended a dead letter, unless it is one. */
@@ -91,7 +104,7 @@ export class Undoing {
   readonly withdrawn = new Set<LiveStep>();
   /** The steps of a branch that had lost its race, and on which other work may depend. */
   kept: LiveStep[] = [];
-  protected readonly execution: Execution;
+  protected readonly execution: UndoingHost;
   /** Those that have not started. */
   protected readonly registered = new Set<Undo>();
   /** Those of them that the ending calls for. The last is next. */
@@ -110,7 +123,7 @@ export class Undoing {
   #hasReportedRest = false;
   #hasReportedFailures = false;
 
-  constructor(execution: Execution) {
+  constructor(execution: UndoingHost) {
     this.execution = execution;
   }
 

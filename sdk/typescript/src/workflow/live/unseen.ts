@@ -6,7 +6,7 @@
 
 import { RunCancelled } from "../../errors.js";
 import { watchHandlers } from "./awaiters.js";
-import type { Ending, Execution } from "./execution.js";
+import type { Ending } from "./ending.js";
 import type { Verdict } from "./journal.js";
 import type { Entrant } from "./races.js";
 import type { LiveStep, Plan } from "./step.js";
@@ -18,7 +18,23 @@ export interface Omission {
   /** The steps that have started in reaction to any of this. */
   readonly steps: ReadonlyMap<number, Plan>;
   /** Those of the execution, so that the other branches draw the same numbers. */
-  readonly randomsAfter: Execution["randomsAfter"];
+  readonly randomsAfter: ReadonlyMap<number, number>;
+}
+
+/** The execution that is rehearsed. */
+export interface Original<R extends Replica = Replica> {
+  readonly steps: readonly LiveStep[];
+  readonly randomsAfter: Omission["randomsAfter"];
+  replicaWithout(omission: Omission): R;
+}
+
+/** The execution that rehearses it. */
+export interface Replica {
+  readonly steps: readonly LiveStep[];
+  readonly ending: Ending | undefined;
+  readonly cancellations: number;
+  readonly hasStalled: boolean;
+  next(): boolean;
 }
 
 /** The results that a branch has got after it had lost, and the steps that it has then started. */
@@ -60,9 +76,9 @@ function lateWork(steps: readonly LiveStep[], keyOf: (step: LiveStep) => unknown
 }
 
 /** Yields after it has begun a slice. */
-export function* rehearse(
-  execution: Execution, late: readonly LateWork[] = [],
-): Generator<void, Execution> {
+export function* rehearse<R extends Replica>(
+  execution: Original<R>, late: readonly LateWork[] = [],
+): Generator<void, R> {
   const results = new Set(late.flatMap(({ steps }) => steps.map(numberOf)));
   const steps = new Map<number, Plan>();
   for (const step of execution.steps) {
@@ -82,7 +98,7 @@ export function* rehearse(
  * captured the result, which no comparison of arguments would show.
  */
 function mayHaveCaptured(
-  { steps }: Execution, replica: Execution, late: readonly LateWork[],
+  { steps }: Original, replica: Replica, late: readonly LateWork[],
 ): boolean {
   const first = late.flatMap((work) => work.steps).filter(({ endedAs }) => endedAs > 0)
     .reduce((least, step) => Math.min(least, step.stepsAtDelivery), Infinity);
@@ -132,9 +148,9 @@ export class Unseen {
   }
 
   /** For a function that has returned or restarted. Yields after it has begun a slice. */
-  *judge(execution: Execution, ending: Ending): Generator<void, Verdict> {
+  *judge(execution: Original, ending: Ending): Generator<void, Verdict> {
     const after = execution.steps.length;
-    const endsAlike = ({ ending: other }: Execution): boolean =>
+    const endsAlike = ({ ending: other }: Replica): boolean =>
       other?.kind === ending.kind && other.text === ending.text;
     if (this.#cancellations.size > 0) {
       const replica = yield* rehearse(execution);

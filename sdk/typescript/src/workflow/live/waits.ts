@@ -2,20 +2,7 @@
 // operation depends on the number of steps that have ended.
 
 import type { Journal, Notice } from "./journal.js";
-import type { LiveStep } from "./step.js";
-
-/** Ends with the first of its steps. */
-export interface Wait {
-  readonly steps: readonly LiveStep[];
-  /** It needs only the index of that step, and no result. */
-  readonly isRace: boolean;
-  /** It was made in a shield, and not only for an error handler. */
-  readonly isShielded: boolean;
-  /** The function that resolves its promise. */
-  readonly settle: (value: never) => void;
-  resolve(index: number): void;
-  reject(error: unknown): void;
-}
+import type { LiveStep, Wait } from "./step.js";
 
 export interface Candidate {
   order: number;

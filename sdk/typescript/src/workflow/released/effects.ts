@@ -1,14 +1,13 @@
 // Runs the function of a step in an actor of its own, so that it does not block its run.
 
 import { Reject, Retry } from "../../errors.js";
+import type { Handler, ItemContext } from "../../handler/context.js";
+import { describe } from "../../handler/location.js";
+import { origin, type UndoAttempt } from "../../handler/origin.js";
 import { shorten } from "../../values/json.js";
-import type { ItemContext } from "../../worker/context.js";
-import { describe } from "../../worker/location.js";
-import { origin } from "../../worker/rejections.js";
-import type { Handler } from "../../worker/turn.js";
-import { HOUR_MS, LATE_MS, outcomeWith, type EffectRequest, type WorkflowCode } from "../code.js";
-import type { UndoAttempt } from "../context.js";
-import { findListed } from "../live/rejection.js";
+import {
+  findListed, HOUR_MS, LATE_MS, outcomeWith, type EffectRequest, type WorkflowCode,
+} from "../code.js";
 import type { History, Journal, Outcome } from "./journal.js";
 import { Replay, unavailable, type Effect } from "./replay.js";
 

@@ -11,9 +11,8 @@
 // This file has the handlers of those two actor types.
 
 import { Reject } from "../../errors.js";
+import type { Handler, ItemContext, Response } from "../../handler/context.js";
 import { shorten, writeJson } from "../../values/json.js";
-import type { ItemContext, Response } from "../../worker/context.js";
-import type { Handler } from "../../worker/turn.js";
 import { outcomeWith, type WorkflowCode } from "../code.js";
 import { effectHandlersOf } from "./effects.js";
 import type { Outcome, Parent, StepRecord } from "./journal.js";

@@ -5,20 +5,19 @@
 // many branches wait at once. A wait without a result never settles, so no `catch` or `finally`
 // sees a suspension.
 
-import type { Actor } from "../../actor.js";
+import type { Actor } from "../../declarations/actor.js";
+import type { Workflow } from "../../declarations/workflow.js";
 import { Interrupted, Reject, StepFailed, StepUncertain } from "../../errors.js";
+import { checkKey, checkReceiver, milliseconds } from "../../handler/context.js";
+import { describe } from "../../handler/location.js";
 import type { Codec } from "../../values/codec.js";
 import { isPlainObject, parseJson } from "../../values/json.js";
 import { readUntyped, writeExactly } from "../../values/tagged.js";
-import { checkKey, checkReceiver, milliseconds } from "../../worker/context.js";
-import { describe } from "../../worker/location.js";
-import type { Workflow } from "../../workflow.js";
 import {
-  DEADLINE, divergence, DUE_MS_MAX, needsLiveRuns, never, randomOf, resultCodec, timeoutOf,
-  type WorkflowCode,
+  checkEffect, DEADLINE, divergence, DUE_MS_MAX, needsLiveRuns, never, randomOf, resultCodec,
+  timeoutOf, type EffectOptions, type WorkflowCode,
 } from "../code.js";
 import type { Step, StepOptions } from "../context.js";
-import { checkEffect, type EffectOptions } from "../live/plans.js";
 import {
   describeRequest, STEPS_MAX, targetOf,
   type Arrival, type History, type StepRecord, type StepRequest,

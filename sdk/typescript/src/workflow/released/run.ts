@@ -1,8 +1,8 @@
 // One workflow run during one handler: records what arrived, replays, and starts the new steps.
 
 import { CodedReject } from "../../errors.js";
+import type { ItemContext } from "../../handler/context.js";
 import { shorten } from "../../values/json.js";
-import type { ItemContext } from "../../worker/context.js";
 import { hash, stepTypeOf, type EffectRequest, type WorkflowCode } from "../code.js";
 import { historyOf } from "./effects.js";
 import {

@@ -1,8 +1,8 @@
 // Declares an actor type: its state and messages, without code. Workers and clients share it.
 
 import * as z from "zod";
-import { Codec } from "./values/codec.js";
-import { NAME } from "./values/formats.js";
+import { Codec } from "../values/codec.js";
+import { NAME } from "../values/formats.js";
 
 export interface MessageDeclaration {
   /** By default there are none. */

@@ -1,8 +1,8 @@
 // Declares a workflow type: an actor type with the public messages that every workflow has.
 
 import * as z from "zod";
+import { readUntyped } from "../values/tagged.js";
 import { Actor, checkOptions, type Given, type Value } from "./actor.js";
-import { readUntyped } from "./values/tagged.js";
 
 export interface WorkflowDeclaration {
   /** By default there is none. */

@@ -5,16 +5,15 @@ import { inspect } from "node:util";
 import {
   checkOptions, type Actor, type ActorDeclaration, type Args, type EventIn, type Names,
   type ResponseValue, type ResultOut, type State,
-} from "../actor.js";
+} from "../declarations/actor.js";
 import type { TroupeError } from "../errors.js";
 import { writeString } from "../values/json.js";
 import { describe } from "./location.js";
+import type { Logger } from "./log.js";
+import { origin, type HandlerRun } from "./origin.js";
 import type { Item, Turn } from "./protocol.js";
-import { origin } from "./rejections.js";
 import type { Rows } from "./rows.js";
 import { ItemTables, type ReadonlyTables, type Tables } from "./tables.js";
-
-export type Logger = Pick<Console, "info" | "warn" | "error">;
 
 /** When a timer fires. The last two repeat; `cron` has five fields and uses UTC. */
 export type Schedule = { afterMs: number } | { at: Date } | { everyMs: number } | { cron: string };
@@ -136,7 +135,7 @@ function scheduleOf(when: Schedule): string {
 const WHOLE = { depth: null, maxArrayLength: null, maxStringLength: null };
 
 /** The untyped implementation of Context, for one run of one item. */
-export class ItemContext {
+export class ItemContext implements HandlerRun {
   /** JSON objects, separated by commas. */
   actions = "";
   isDestroyed = false;
@@ -300,3 +299,5 @@ export class ItemContext {
     this.actions += `${this.actions && ","}{"do":${action}}`;
   }
 }
+
+export type Handler = (c: ItemContext, input: unknown) => unknown;

@@ -1,6 +1,6 @@
 // Log records quote users' text, which must not pass for another record or control a terminal.
 
-import type { Logger } from "./context.js";
+export type Logger = Pick<Console, "info" | "warn" | "error">;
 
 /** As in a node's log: control characters, line separators, and overrides of text direction. */
 const CONTROL = /[\p{Cc}\u2028-\u202e\u2066-\u2069]/gu;

@@ -1,13 +1,13 @@
 // The live runs of one worker. Shares the worker's capacity among their attempts, and drops idle
 // runs. Independent of HTTP.
 
-import type { Clock } from "../../clock.js";
-import type { Logger } from "../../worker/context.js";
-import { RENEW_MS } from "../../worker/lease-list.js";
-import type { RunTurn } from "../../worker/protocol.js";
-import type { WorkflowCode } from "../code.js";
-import { driver } from "./driver.js";
-import { LiveRun, type RunHost } from "./run.js";
+import type { Clock } from "../clock.js";
+import type { Logger } from "../handler/log.js";
+import type { RunTurn } from "../handler/protocol.js";
+import { driver } from "../workflow/live/driver.js";
+import type { LiveCode } from "../workflow/live/execution.js";
+import { LiveRun, type RunHost } from "../workflow/live/run.js";
+import { RENEW_MS } from "./lease-list.js";
 
 export interface RunsHost {
   readonly clock: Clock;
@@ -49,7 +49,7 @@ export class LiveRuns implements RunHost {
   /** Those that may have an append. */
   readonly #settled = new Set<LiveRun>();
   readonly #starved = new Set<LiveRun>();
-  #alone: { turn: RunTurn; code: WorkflowCode }[] = [];
+  #alone: { turn: RunTurn; code: LiveCode }[] = [];
   #aloneNow: LiveRun | undefined;
 
   constructor(host: RunsHost) {
@@ -78,7 +78,7 @@ export class LiveRuns implements RunHost {
   }
 
   /** `takesNew`: the worker is not stopping. */
-  accept(turn: RunTurn, code: WorkflowCode, takesNew: boolean): void {
+  accept(turn: RunTurn, code: LiveCode, takesNew: boolean): void {
     const name = `${turn.type}/${turn.key}`;
     const run = this.#runs.get(name);
     if (run) this.#holders.delete(run.turnId);
@@ -195,7 +195,7 @@ export class LiveRuns implements RunHost {
     this.#drop(run, reason);
   }
 
-  #own(turn: RunTurn, code: WorkflowCode): LiveRun {
+  #own(turn: RunTurn, code: LiveCode): LiveRun {
     const run = new LiveRun(code, turn, this);
     run.take(turn);
     this.#hold(`${turn.type}/${turn.key}`, run);

@@ -2,14 +2,13 @@
 // compares them around each such callback, which would be too slow for a real worker.
 
 import { createHook } from "node:async_hooks";
-import type { ItemContext } from "../worker/context.js";
-import { origin } from "../worker/rejections.js";
-import { shared } from "./patches.js";
-import { currentActivity } from "./simulation/activities.js";
+import { origin, type HandlerRun } from "../../handler/origin.js";
+import { shared } from "../patches.js";
+import { currentActivity } from "./activities.js";
 
-const running = new Map<number, [c: ItemContext, before: string]>();
+const running = new Map<number, [c: HandlerRun, before: string]>();
 
-function currentContext(): ItemContext | undefined {
+function currentContext(): HandlerRun | undefined {
   const from = origin.getStore();
   return from && "c" in from ? from.c : undefined;
 }

@@ -2,7 +2,9 @@
 // is not awaited.
 
 import type * as z from "zod";
-import { checkOptions, type Given, type TableDeclarations, type TableType } from "../actor.js";
+import {
+  checkOptions, type Given, type TableDeclarations, type TableType,
+} from "../declarations/actor.js";
 import { writeString } from "../values/json.js";
 import { HeldRows } from "./held-rows.js";
 import type { Key, Rows, ScanOptions } from "./rows.js";

@@ -1,45 +1,12 @@
 // Logs a rejection that nobody awaits with the handler that made it, and keeps the worker alive.
 
-import { AsyncLocalStorage, createHook } from "node:async_hooks";
+import { createHook } from "node:async_hooks";
 import { inspect } from "node:util";
-import type { Awaited } from "../client/guard.js";
 import { Reject, StepUncertain } from "../errors.js";
-import type { UndoAttempt } from "../workflow/context.js";
-import type { ItemContext } from "./context.js";
 import { describe } from "./location.js";
 import { escapingLogger } from "./log.js";
+import { origin, type Origin, type RunScope } from "./origin.js";
 
-export interface Origin {
-  readonly c: ItemContext;
-  readonly type: string;
-  readonly app?: Pick<Awaited, "base" | "endpoints">;
-  /** These two are set while the earlier engine runs the function of a step. */
-  readonly step?: string;
-  readonly attempt?: { given(): UndoAttempt<unknown> };
-  /** A workflow may await a failed branch only days later. */
-  readonly isReplay?: boolean;
-}
-
-/** The function of a live run, or one of its attempts. */
-export interface RunScope {
-  readonly rejected: (reason: unknown, promise: Promise<unknown>) => void;
-  /** The code is starting a timer or I/O. */
-  readonly noteResource?: () => void;
-  readonly isShielded?: boolean;
-  /** Tells the shields around the code that it has started a step. */
-  readonly noteStep?: () => void;
-  /** The function's `w`. */
-  readonly workflow?: object;
-  readonly attempt?: {
-    given(): UndoAttempt<unknown>;
-    readonly nowMs: number;
-    random(): number;
-    /** The action has done something that no retry can repair. */
-    misuse(error: Error): void;
-  };
-}
-
-export const origin = new AsyncLocalStorage<Origin | RunScope>();
 let workers = 0;
 
 const CREATOR = Symbol("troupe");

@@ -5,7 +5,7 @@ import { inspect } from "node:util";
 
 /** As frames spell it, which depends on source maps. Undefined in a bundle without them. */
 export const OWN_FOLDER =
-  /^ +at (?:.*? \()?(.+)worker[\\/]location\.[jt]s:\d/m.exec(new Error().stack ?? "")?.[1];
+  /^ +at (?:.*? \()?(.+)handler[\\/]location\.[jt]s:\d/m.exec(new Error().stack ?? "")?.[1];
 
 const FRAME = /^ +at (?:(.*?) ?\(|async )?(.+):(\d+):\d+\)?$/gm;
 const LIBRARY = /^(node|ext|internal):|^(<anonymous>|native)$|node_modules/;
