@@ -11,6 +11,7 @@
 
 #include "actors/caf.hpp"
 #include "actors/durable_mark.hpp"
+#include "actors/logged_command.hpp"
 #include "actors/result.hpp"
 #include "codec/group_level.hpp"
 #include "codec/request_codec.hpp"
@@ -18,9 +19,9 @@
 #include "persistence/snapshot.hpp"
 #include "persistence/state_store.hpp"
 #include "persistence/status.hpp"
-#include "raft/core.hpp"
 #include "raft/message.hpp"
 #include "raft/output.hpp"
+#include "raft/restored_state.hpp"
 #include "troupe/processor.hpp"
 
 namespace troupe::actors {
@@ -236,6 +237,8 @@ struct forward_request {
   codec::request request;
   clock::time_point deadline;
   promise_ptr done;
+  /// If set, it gets codec::request_reply::group_id before `done` fails.
+  std::shared_ptr<raft::group_id> group_id{};
 };
 
 struct link_up {
@@ -303,7 +306,7 @@ struct serve_queries {
 };
 
 struct apply_batch {
-  std::vector<command> commands;
+  std::vector<logged_command> commands;
   /// Where the data and the applied index go; the processor commits it.
   std::shared_ptr<persistence::group_state> data;
   raft::log_index last;         ///< the applied index once all commands are applied

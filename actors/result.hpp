@@ -33,21 +33,30 @@ class promise {
       : promise(std::move(done), std::make_shared<const error>(std::move(if_dropped))) {}
   promise(const promise&) = delete;
   promise& operator=(const promise&) = delete;
-  ~promise() {
-    if (done_) answer(raft::unexpected(error(*if_dropped_)));
-  }
+  virtual ~promise() { drop(); }
 
   /// What the caller hears if nobody answers; changes when a request becomes irrevocable.
   void if_dropped(shared_error e) { if_dropped_ = std::move(e); }
 
   /// The first call counts, on any thread.
   void answer(result r) {
-    if (is_taken_.test_and_set()) return;
-    if (const auto done = std::exchange(done_, nullptr)) call_back(done, std::move(r));
+    if (const auto done = close()) call_back(done, std::move(r));
   }
+  /// In place of an answer: the receiver has not taken the request. `leader` is the node that it
+  /// would ask, or none. A plain promise treats this like being dropped.
+  virtual void decline(raft::node_id /*leader*/) { drop(); }
   void fail(error why) { answer(raft::unexpected(std::move(why))); }
   void fail(error_code code, std::string message, std::string leader = {}) {
     answer(raft::unexpected(error{code, std::move(message), std::move(leader)}));
+  }
+
+ protected:
+  /// For a promise that began with a null `if_dropped`: a receiver has taken the request since.
+  [[nodiscard]] bool is_irrevocable() const { return if_dropped_ != nullptr; }
+  /// Returns the completion to the first caller, and null to all later ones.
+  completion close() { return is_taken_.test_and_set() ? nullptr : std::exchange(done_, nullptr); }
+  void drop() {
+    if (done_) answer(raft::unexpected(error(*if_dropped_)));
   }
 
  private:

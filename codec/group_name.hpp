@@ -51,11 +51,6 @@ std::string quoted_group(std::string_view exact_name);
 /// The exact name of the group `name` that `message` quotes; empty if there is none.
 std::string_view exact_name_quoted_in(std::string_view message, std::string_view name);
 
-/// A part of a server, which only other nodes may ask. Names of groups cannot begin so.
-inline bool names_a_part(std::string_view group) {
-  return !group.empty() && group.front() == '#';
-}
-
 /// XXH64 with seed 0 of the name; never 0, and 1 for the directory. On disk: do not change. The
 /// registry rejects a second name with the same id. Placed groups get random ids instead.
 raft::group_id group_id_of(std::string_view name);

@@ -5,8 +5,10 @@
 #include <utility>
 
 #include "codec/error_form.hpp"
+#include "codec/group_name.hpp"
 #include "codec/limits.hpp"
 #include "codec/packing.hpp"
+#include "codec/reply_reasons.hpp"
 #include "codec/tape.hpp"
 
 namespace troupe::codec {
@@ -15,6 +17,10 @@ namespace {
 constexpr std::size_t request_tokens_max = 8;
 
 constexpr char wait_mark = '>';
+constexpr char part_mark = '#';
+constexpr std::string_view barrier_name = "#barrier";
+constexpr std::string_view control_name = "#control";
+constexpr std::string_view trace_mark = "#trace ";
 
 bool is_query(request_kind kind) {
   return kind == request_kind::query || kind == request_kind::query_local;
@@ -32,6 +38,66 @@ void take_wait(request& r) {
   r.group.resize(mark);
 }
 
+void take_trace(request& r) {
+  if (!is_command(r) || !r.group.starts_with(trace_mark)) return;
+  const auto blank = r.group.find(' ', trace_mark.size());
+  if (blank == std::string::npos) return;
+  r.trace =
+      decode_traceparent(std::string_view(r.group).substr(0, blank).substr(trace_mark.size()));
+  if (r.trace) r.group.erase(0, blank + 1);
+}
+
+void take_service(request& r) {
+  if (r.kind != request_kind::query_local || !r.group.starts_with(part_mark)) return;
+  r.kind = request_kind::service;
+  auto name = std::exchange(r.group, {});
+  if (name == barrier_name) {
+    r.service = service_kind::barrier;
+    r.group = std::exchange(r.data, {}).view();
+  } else if (name == control_name) {
+    r.service = service_kind::control;
+  } else {
+    r.service = service_kind::part;
+    r.part = std::move(name);
+  }
+}
+
+void take_group_id(request& r) {
+  const auto [name, id] = split_exact_name(r.group);
+  r.group_id = id;
+  r.group.resize(name.size());
+}
+
+/// The reverse of the four functions above. A trace that does not fit is left out.
+std::string spelled_group(const request& r) {
+  if (r.service == service_kind::part) return r.part;
+  if (r.service == service_kind::barrier) return std::string(barrier_name);
+  if (r.service == service_kind::control) return std::string(control_name);
+  auto name = exact_name_of(r);
+  if (r.after) {
+    const auto suffix = wait_mark + to_string(*r.after);
+    return std::string(cut_text(name, request_group_bytes_max - suffix.size())) + suffix;
+  }
+  if (!r.trace) return name;
+  const auto traced = std::string(trace_mark) + encode_traceparent(*r.trace) + ' ' + name;
+  return traced.size() <= request_group_bytes_max ? traced : name;
+}
+
+/// Finds the first exact name in quotes.
+void take_quoted_group(request_reply& r) {
+  const std::string_view text = r.message;
+  for (auto at = text.find('@'); at != std::string_view::npos; at = text.find('@', at + 1)) {
+    const auto open = text.rfind('\'', at);
+    const auto close = text.find('\'', at);
+    if (open == std::string_view::npos || close == std::string_view::npos) continue;
+    const auto [name, id] = split_exact_name(text.substr(open + 1, close - open - 1));
+    if (id.is_none()) continue;
+    r.group = name;
+    r.group_id = id;
+    return;
+  }
+}
+
 request take_request(cursor& c, const std::shared_ptr<const void>& owner) {
   request r;
   c.array("request", 7, 7);
@@ -45,10 +111,13 @@ request take_request(cursor& c, const std::shared_ptr<const void>& owner) {
     r.expected_term = raft::term{c.number("request.expected_term")};
   }
   r.data = part_of(owner, c.binary("request.data"));
-  take_wait(r);
   if (c.ok() && r.kind == request_kind{}) {
     c.refuse("request.kind", "must not be 0");
   }
+  take_service(r);
+  take_trace(r);
+  take_wait(r);
+  take_group_id(r);
   if (c.ok() && r.timeout_ms == 0) {
     c.refuse("request.timeout_ms", "must not be 0");
   }
@@ -65,9 +134,12 @@ request_reply take_reply(cursor& c, const std::shared_ptr<const void>& owner) {
   r.index = raft::log_index{c.number("reply.index")};
   r.term = raft::term{c.number("reply.term")};
   r.data = part_of(owner, c.binary("reply.data"));
-  if (r.code != error_code::ok && r.data.size() == 1 && r.data.view().front() != 0) {
+  if (r.code == error_code::ok) return r;
+  if (r.data.empty()) r.reason = reason_in_message(r.code, r.message);
+  if (r.data.size() == 1) {
     r.reason = static_cast<error_reason>(std::exchange(r.data, {}).view().front());
   }
+  if (is_retriable(r.code)) take_quoted_group(r);
   return r;
 }
 
@@ -100,18 +172,27 @@ raft::expected<std::vector<Element>, decode_error> decode_all(const raft::bytes&
 
 }  // namespace
 
+bool is_for_nodes(const request& r) {
+  return r.kind == request_kind::service || r.trace || r.group.starts_with(part_mark);
+}
+
+void address_to(request& r, std::string_view group) {
+  r.group = group;
+  take_group_id(r);
+}
+
+std::string exact_name_of(const request& r) {
+  return r.group_id.is_none() ? r.group : exact_group_name(r.group, r.group_id);
+}
+
 void append_request(const request& r, std::string& out) {
   string_sink sink{out};
   string_packer p(sink);
   p.pack_array(7);
   p.pack_uint64(r.id);
-  p.pack_uint8(static_cast<std::uint8_t>(r.kind));
-  if (r.after) {
-    const auto suffix = wait_mark + to_string(*r.after);
-    pack_text(p, std::string(cut_text(r.group, request_group_bytes_max - suffix.size())) + suffix);
-  } else {
-    pack_text(p, cut_text(r.group, request_group_bytes_max));
-  }
+  const auto kind = r.service == service_kind::none ? r.kind : request_kind::query_local;
+  p.pack_uint8(static_cast<std::uint8_t>(kind));
+  pack_text(p, cut_text(spelled_group(r), request_group_bytes_max));
   // A caller whose time ran out on the way is answered, not disconnected.
   p.pack_uint32(std::max<std::uint32_t>(r.timeout_ms, 1));
   pack(p, r.forwarded);
@@ -120,6 +201,7 @@ void append_request(const request& r, std::string& out) {
   } else {
     p.pack_nil();
   }
+  if (r.service == service_kind::barrier) return pack_binary(p, exact_name_of(r));
   pack_binary(p, r.data.view());
 }
 
@@ -134,7 +216,8 @@ void append_reply(const request_reply& r, std::string& out) {
   pack(p, r.index);
   pack(p, r.term);
   const auto reason = static_cast<char>(r.reason);
-  pack_binary(p, reason == 0 ? r.data.view() : std::string_view(&reason, 1));
+  const bool has_reason = r.code != error_code::ok && r.data.empty();
+  pack_binary(p, has_reason ? std::string_view(&reason, 1) : r.data.view());
 }
 
 raft::expected<std::vector<request>, decode_error> decode_requests(const raft::bytes& body) {

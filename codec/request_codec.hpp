@@ -5,10 +5,12 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "codec/decode_error.hpp"
 #include "codec/hello.hpp"
+#include "codec/trace_context.hpp"
 #include "raft/bytes.hpp"
 #include "raft/expected.hpp"
 #include "raft/types.hpp"
@@ -26,8 +28,17 @@ enum class request_kind : std::uint8_t {
   change = 6,           ///< data = encoded membership_request
   propose_session = 8,  ///< data = session header and command (codec/session_codec.hpp)
   snapshot = 7,         ///< from nodes only; data = part of a snapshot (codec/snapshot_codec.hpp)
+  service = 0,          ///< from nodes only; see request::service. On the wire it is a query_local
 };
 
+enum class service_kind : std::uint8_t {
+  none,
+  barrier,  ///< the read index of `group`; no data
+  control,  ///< data = encoded group_control, whose id is all that another node gets of the group
+  part,     ///< no group; data = whatever the component request::part takes
+};
+
+/// On the wire, the fields from `after` on are spelled within `group`.
 struct request {
   std::uint64_t id = 0;  ///< chosen by the sender; unique among its unanswered requests
   request_kind kind = request_kind::propose;
@@ -36,10 +47,30 @@ struct request {
   bool forwarded = false;        ///< sent by a node on behalf of a client: never forwarded again
   std::optional<raft::term> expected_term;
   raft::bytes data;
-  /// See query_options::after. It is sent as a suffix of `group`, `NAME>INDEX`.
-  std::optional<raft::log_index> after{};
+  std::optional<raft::log_index> after{};  ///< see query_options::after
+  /// Only for a kind's group, whose name can be used again. None: whichever group has the name.
+  raft::group_id group_id{};
+  std::optional<trace_context> trace{};  ///< of a command, from nodes only
+  service_kind service = service_kind::none;
+  std::string part{};  ///< starts with '#'; see groups/tables/neighbours.hpp
   friend bool operator==(const request&, const request&) = default;
 };
+
+constexpr bool is_command(const request& r) {
+  return r.kind == request_kind::propose || r.kind == request_kind::propose_session;
+}
+/// Whether a lost request has an unknown outcome. A transfer is over when another node leads, so it
+/// is as safe to repeat as a query.
+constexpr bool changes_state(const request& r) {
+  return is_command(r) || r.kind == request_kind::change;
+}
+/// Whether a client must not send it.
+bool is_for_nodes(const request& r);
+
+/// Sets `group` and `group_id` from a name or an exact name (codec/group_name.hpp).
+void address_to(request& r, std::string_view group);
+/// The reverse of address_to().
+std::string exact_name_of(const request& r);
 
 struct request_reply {
   std::uint64_t id = 0;
@@ -50,6 +81,10 @@ struct request_reply {
   raft::term term;
   raft::bytes data;
   error_reason reason = error_reason::unspecified;  ///< sent in place of `data`
+  /// With a retriable code: the kind's group that has not applied the request, if the node knows
+  /// it. Only set by decoding, because on the wire it is the quoted_group() in `message`.
+  std::string group{};
+  raft::group_id group_id{};
   friend bool operator==(const request_reply&, const request_reply&) = default;
 };
 

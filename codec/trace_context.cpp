@@ -6,7 +6,6 @@ namespace {
 constexpr std::string_view traceparent_shape =
     "xx-xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx-xxxxxxxxxxxxxxxx-xx";
 constexpr std::string_view traceparent_digits = "0123456789abcdef";
-constexpr std::string_view traced_prefix = "#trace ";
 
 bool begins_as_traceparent(std::string_view text) {
   if (text.size() < traceparent_shape.size()) return false;
@@ -36,19 +35,6 @@ std::optional<trace_context> decode_traceparent(std::string_view header) {
 
 std::string encode_traceparent(const trace_context& context) {
   return "00-" + context.trace_id + '-' + context.span_id + "-01";
-}
-
-std::string encode_traced_group(const traced_group& traced) {
-  return std::string(traced_prefix) + encode_traceparent(traced.parent) + ' ' + traced.group;
-}
-
-std::optional<traced_group> decode_traced_group(std::string_view name) {
-  if (!name.starts_with(traced_prefix)) return std::nullopt;
-  name.remove_prefix(traced_prefix.size());
-  const auto blank = name.find(' ');
-  const auto parent = decode_traceparent(name.substr(0, blank));
-  if (!parent || blank == std::string_view::npos) return std::nullopt;
-  return traced_group{*parent, std::string(name.substr(blank + 1))};
 }
 
 }  // namespace troupe::codec

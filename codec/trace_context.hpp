@@ -1,5 +1,4 @@
-// trace_context: the W3C Trace Context header `traceparent`, and how it travels with a forwarded
-// write (docs/specification/wire-format.md). Independent of what is recorded.
+// trace_context: the W3C Trace Context header `traceparent`. Independent of what is recorded.
 #pragma once
 
 #include <optional>
@@ -18,14 +17,5 @@ struct trace_context {
 /// Empty if the header is malformed or its `sampled` flag is not set.
 std::optional<trace_context> decode_traceparent(std::string_view header);
 std::string encode_traceparent(const trace_context& context);
-
-struct traced_group {
-  trace_context parent;
-  std::string group;
-};
-
-/// Replaces the group name in a request, which has no field for a trace.
-std::string encode_traced_group(const traced_group& traced);
-std::optional<traced_group> decode_traced_group(std::string_view name);
 
 }  // namespace troupe::codec

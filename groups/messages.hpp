@@ -24,11 +24,12 @@ namespace troupe::groups {
 using actors::clock;
 using actors::promise_ptr;
 
+// A replica answers the promise of each of these requests, or declines it (actors/result.hpp).
+
 struct propose_request {
   raft::bytes command;
   std::optional<raft::term> expected_term;
   clock::time_point deadline;
-  bool may_forward = true;
   promise_ptr done;
   bool in_session = false;
   clock::time_point came{};  ///< at this node
@@ -43,7 +44,6 @@ struct query_request {
   /// The response is only the read index, and the processor is not asked. Must be linearizable.
   bool is_barrier = false;
   std::optional<raft::log_index> after{};  ///< see query_options
-  bool is_exact = false;                   ///< it must not reach a later group of the same name
 };
 
 class open_batch;
@@ -55,17 +55,14 @@ struct request_batch {
 };
 
 struct transfer_request {
-  std::string peer;  ///< as the operator wrote it, for the node that leads
   raft::node_id to;
   clock::time_point deadline;
-  bool may_forward = true;
   promise_ptr done;
 };
 
 struct change_request {
   codec::membership_request wanted;
   clock::time_point deadline;
-  bool may_forward = true;
   promise_ptr done;
 };
 
@@ -85,7 +82,6 @@ struct rescue_request {
 struct control_request {
   codec::control wanted;
   clock::time_point deadline;
-  bool may_forward = true;
   promise_ptr done;
 };
 
@@ -99,38 +95,14 @@ struct found_groups {
 };
 
 using group_actor =
-    actors::member_actor::extend<caf::reacts_to<propose_request>, caf::reacts_to<query_request>,
-                                 caf::reacts_to<request_batch>, caf::reacts_to<transfer_request>,
-                                 caf::reacts_to<change_request>, caf::reacts_to<snapshot_request>,
-                                 caf::reacts_to<status_request>, caf::reacts_to<rescue_request>,
-                                 caf::reacts_to<found_groups>, caf::reacts_to<control_request>,
-                                 caf::reacts_to<actors::apply_now>, caf::reacts_to<actors::flush>>;
+    actors::member_actor::extend<caf::reacts_to<query_request>, caf::reacts_to<request_batch>,
+                                 caf::reacts_to<transfer_request>, caf::reacts_to<change_request>,
+                                 caf::reacts_to<snapshot_request>, caf::reacts_to<status_request>,
+                                 caf::reacts_to<rescue_request>, caf::reacts_to<found_groups>,
+                                 caf::reacts_to<control_request>, caf::reacts_to<actors::apply_now>,
+                                 caf::reacts_to<actors::flush>>;
 
 // ---- forwarder ---------------------------------------------------------------------------------
-
-/// A proposal that the local member cannot take now; `leader` none when unknown.
-struct forward_proposal {
-  std::string group;
-  raft::node_id leader;
-  propose_request request;
-};
-
-struct retry_query {
-  std::string group;
-  query_request request;
-};
-
-struct forward_transfer {
-  std::string group;
-  raft::node_id leader;
-  transfer_request request;
-};
-
-struct forward_change {
-  std::string group;
-  raft::node_id leader;
-  change_request request;
-};
 
 /// Another node leads the group than before.
 struct leader_changed {
@@ -139,11 +111,12 @@ struct leader_changed {
   bool former_is_gone = false;  ///< nothing is heard from its node any more
 };
 
-/// See groups/requests/forwarder.hpp.
-struct routed_request;
+/// See groups/requests/routed_request.hpp.
+class routed_request;
 
 struct route {
   std::shared_ptr<routed_request> request;
+  raft::node_id leader{};  ///< as the replica that has declined it knows
 };
 
 /// The node that was asked has responded, or cannot.
@@ -153,11 +126,8 @@ struct hop_ended {
   bool is_repeated = false;  ///< otherwise the caller has its result
 };
 
-using forwarder_actor =
-    caf::typed_actor<caf::reacts_to<forward_proposal>, caf::reacts_to<retry_query>,
-                     caf::reacts_to<forward_transfer>, caf::reacts_to<forward_change>,
-                     caf::reacts_to<leader_changed>, caf::reacts_to<route>,
-                     caf::reacts_to<hop_ended>, caf::reacts_to<actors::woken>>;
+using forwarder_actor = caf::typed_actor<caf::reacts_to<leader_changed>, caf::reacts_to<route>,
+                                         caf::reacts_to<hop_ended>, caf::reacts_to<actors::woken>>;
 
 // ---- query pool --------------------------------------------------------------------------------
 
@@ -176,15 +146,12 @@ struct group_spec {
   std::string name;
   raft::group_id id;
   processor_maker make_processor;
-  bool followers_may_lag = false;  ///< processor::followers_may_lag
   /// The program lacks the processor: the replica votes and stores the log, but applies nothing.
   bool is_stand_in = false;
   std::shared_ptr<request_gate> gate{};  ///< null for most groups
   /// Set by the replica keeper for a shard; empty for a group that is on every node.
   std::string app{};
   bool is_of_kind = false;  ///< `app` is a kind
-  /// processor::followers_may_apply_late. If the group has a gate, that decides instead.
-  bool followers_may_apply_late = false;
 
   [[nodiscard]] bool is_shard() const { return !app.empty(); }
   /// A name that no later group can have: that of codec::exact_group_name() for a kind's group.
@@ -304,17 +271,12 @@ void register_messages(caf::actor_system_config& config);
 }  // namespace troupe::groups
 
 #define TROUPE_GROUP_MESSAGES(X)      \
-  X(troupe::groups::propose_request)  \
   X(troupe::groups::query_request)    \
   X(troupe::groups::request_batch)    \
   X(troupe::groups::transfer_request) \
   X(troupe::groups::snapshot_request) \
   X(troupe::groups::status_request)   \
-  X(troupe::groups::forward_proposal) \
-  X(troupe::groups::retry_query)      \
-  X(troupe::groups::forward_transfer) \
   X(troupe::groups::change_request)   \
-  X(troupe::groups::forward_change)   \
   X(troupe::groups::leader_changed)   \
   X(troupe::groups::route)            \
   X(troupe::groups::hop_ended)        \

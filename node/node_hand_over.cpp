@@ -99,8 +99,9 @@ void node::internals::ask_to_hand_over(const std::shared_ptr<std::set<std::strin
         return is_new;
       });
       if (!is_first) return;
-      self->backend->transfer(s.name, to_string(to), std::chrono::milliseconds{500}, false,
-                              [](const result&) {});
+      self->backend->transfer(
+          s.name, to_string(to), std::chrono::milliseconds{500}, [](const result&) {},
+          groups::request_source::peer);
     };
     actors::send_urgent(
         *member,
@@ -123,8 +124,9 @@ void node::internals::let_another_lead_for(raft::node_id peer) {
       if (!helps || is_done->exchange(true)) return;
       actors::log_info("group {}: node {} rejects this node; transferring leadership to node {}",
                        s.name, to_string(peer), to_string(to));
-      self->backend->transfer(s.name, to_string(to), std::chrono::milliseconds{500}, false,
-                              [](const result&) {});
+      self->backend->transfer(
+          s.name, to_string(to), std::chrono::milliseconds{500}, [](const result&) {},
+          groups::request_source::peer);
     };
     actors::send(
         *member,

@@ -76,6 +76,7 @@ void answer(forward_request& waiting, codec::request_reply& r) {
   if (r.code == error_code::ok) {
     waiting.done->answer(response{std::move(r.data), r.index, r.term});
   } else {
+    if (waiting.group_id && r.group == waiting.request.group) *waiting.group_id = r.group_id;
     waiting.done->fail({r.code, std::move(r.message), std::move(r.leader), r.reason});
   }
 }
@@ -88,10 +89,7 @@ void sweep_later(self_pointer self) {
 
 /// A request that was given to the socket may have been carried out.
 error lost_request(const codec::request& r, const std::string& why) {
-  const bool changes = r.kind == codec::request_kind::propose ||
-                       r.kind == codec::request_kind::propose_session ||
-                       r.kind == codec::request_kind::change;
-  if (changes) return {error_code::outcome_unknown, why, {}};
+  if (codec::changes_state(r)) return {error_code::outcome_unknown, why, {}};
   return {error_code::read_timed_out, why, {}};
 }
 

@@ -50,7 +50,7 @@ void send_part(self_pointer self, codec::snapshot_part part) {
   part.transfer = o.transfer;
   codec::request r;
   r.kind = codec::request_kind::snapshot;
-  r.group = o.group_name;
+  codec::address_to(r, o.group_name);
   const auto deadline = deadline_after(self->clock().now(), o.part_timeout);
   r.timeout_ms = milliseconds_left(self->clock().now(), deadline);
   r.forwarded = true;

@@ -29,13 +29,6 @@ bool may_use_reserve(const replica_parts& replica, const raft::bytes& command, b
          (space.free_bytes >= kept_bytes && gate->finishes_deletion(command.view()));
 }
 
-void hold_reply(request_gate& gate, propose_request& r) {
-  auto answer = [promised = r.done](result outcome) { promised->answer(std::move(outcome)); };
-  r.done = std::make_shared<actors::promise>(
-      gate.hold_reply(r.deadline, std::move(answer)),
-      error{error_code::no_leader, "the member was restarted", {}});
-}
-
 /// Empties the batch. Returns the requests that have time to wait.
 std::vector<propose_request> await_opening(const replica_parts& replica,
                                            std::vector<propose_request>& batch) {
@@ -90,7 +83,9 @@ void start_gate(const replica_parts& replica) {
 }
 
 void connect_gate(const group_spec& spec, actors::fsm_caller_options& caller) {
-  if (spec.followers_may_apply_late) caller.may_apply_late = [](const auto&) { return true; };
+  caller.may_apply_late = [data = actors::monitored_state::of(caller.data)](const auto&) {
+    return data->followers_may_apply_late();
+  };
   if (!spec.gate) return;
   caller.may_apply_late = [gate = spec.gate](const raft::entries& committed) {
     return gate->may_apply_late(committed);
@@ -115,12 +110,7 @@ std::vector<propose_request> pass_gate(const replica_parts& replica,
                                       "group '" + replica.spec.name + "' does not support sessions",
                                       {}}
                               : gate->stamp(commands);
-  if (why.code == error_code::ok) {
-    for (auto& r : batch) {
-      if (gate->may_hold_reply(r.command)) hold_reply(*gate, r);
-    }
-    return {};
-  }
+  if (why.code == error_code::ok) return {};
   std::vector<propose_request> to_repeat;
   commands.clear();
   for (auto& r : std::exchange(batch, {})) {
@@ -134,6 +124,14 @@ std::vector<propose_request> pass_gate(const replica_parts& replica,
     }
   }
   return to_repeat;
+}
+
+void let_gate_hold_reply(const replica_parts& replica, propose_request& r) {
+  auto* const gate = replica.spec.gate.get();
+  if (gate == nullptr || r.in_session || !gate->may_hold_reply(r.command)) return;
+  auto answer = [promised = r.done](result outcome) { promised->answer(std::move(outcome)); };
+  r.done = std::make_shared<actors::promise>(gate->hold_reply(r.deadline, std::move(answer)),
+                                             replica_parts::lost_after_append());
 }
 
 }  // namespace troupe::groups

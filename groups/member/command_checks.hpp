@@ -28,5 +28,7 @@ void connect_gate(const group_spec& spec, actors::fsm_caller_options& caller);
 [[nodiscard]] std::vector<propose_request> pass_gate(const replica_parts& replica,
                                                      std::vector<propose_request>& batch,
                                                      std::vector<raft::bytes>& commands);
+/// For a command that has been appended: its result passes the gate, which may hold it.
+void let_gate_hold_reply(const replica_parts& replica, propose_request& r);
 
 }  // namespace troupe::groups

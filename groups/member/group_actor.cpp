@@ -88,7 +88,7 @@ void take_requests(self_pointer self, request_batch& batch) {
     if (batch.proposals) {
       for (auto& r : batch.proposals->take()) member.postpone(std::move(r));
     }
-    for (auto& r : batch.queries) member.postpone(std::move(r));
+    for (const auto& r : batch.queries) r.done->decline({});
     return;
   }
   if (batch.proposals) member.propose(std::move(batch.proposals));
@@ -209,14 +209,9 @@ group_actor::behavior_type make_group(self_pointer self, const services& node,
         if (replica->has_output()) flush_later(self);
       },
 
-      // Single requests, as the forwarder returns them after a pause.
       [=](query_request& r) {
-        if (!serves_or_loads(self)) return replica->postpone(std::move(r));
+        if (!serves_or_loads(self)) return r.done->decline({});
         step(self, [&](member& m) { m.query(std::move(r)); });
-      },
-      [=](propose_request& r) {
-        if (!serves_or_loads(self)) return replica->postpone(std::move(r));
-        step(self, [&](member& m) { m.propose(std::move(r)); });
       },
 
       // Time and failures.
@@ -255,17 +250,18 @@ group_actor::behavior_type make_group(self_pointer self, const services& node,
         if (replica->serving()) replica->apply_now();
       },
       [=](transfer_request& r) {
-        if (!serves_or_loads(self)) return replica->changes().postpone(std::move(r));
+        if (!serves_or_loads(self)) return r.done->decline({});
         advance_and_step(self, [&](member& m, auto) { m.changes().transfer(std::move(r)); });
       },
       [=](change_request& r) {
-        if (!serves_or_loads(self)) return replica->changes().postpone(std::move(r));
+        if (!serves_or_loads(self)) return r.done->decline({});
         advance_and_step(self, [&](member& m, auto) { m.changes().change(std::move(r)); });
       },
       [=](const actors::reconfigured& entry) {
         step(self, [&](member& m) { m.changes().applied(entry); });
       },
       [=](control_request& r) {
+        if (!serves_or_loads(self)) return r.done->decline({});
         advance_and_step(self, [&](member& m, auto) {
           if (m.control().carry_out(std::move(r))) restart(self);
         });

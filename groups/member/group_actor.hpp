@@ -4,9 +4,9 @@
 //
 //   states   waiting -> loading -> serving -> installing a snapshot. It waits until it has its
 //            initial members and gets `due`, a request or a message of another node
-//   accepts  from callers        request_batch, propose_request, query_request, transfer_request,
-//                                change_request, snapshot_request, status_request, rescue_request,
-//                                control_request, apply_now
+//   accepts  from callers        request_batch, query_request, transfer_request, change_request,
+//                                snapshot_request, status_request, rescue_request, control_request,
+//                                apply_now
 //            from other nodes    peer_messages, peer_lost
 //            from the log        log_stable, fetched
 //            from the FSM caller applied, reconfigured, level_agreed
@@ -18,8 +18,8 @@
 //   sends    load_job and append_job to the log writer; fetch_job to the log reader; replicate and
 //            fetch to replicators; outbound to peer links; expect_applied, committed, serve_queries
 //            and leadership to the FSM caller; arm to the election timer; export_job, install_job
-//            and compact_job to the snapshotter; leader_changed, and the requests that it cannot
-//            take now, to the forwarder
+//            and compact_job to the snapshotter; leader_changed to the forwarder. It declines the
+//            promise of a request that it cannot take now
 //   blocks   no
 //   limit    callers: node_facts::requests_max, checked before the mailbox; peers: their windows of
 //            appends in flight; proposals: the core's uncommitted_bytes_max. A request beyond a

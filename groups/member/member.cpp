@@ -31,7 +31,6 @@ raft::core_options core_options_of(const node_facts& facts, const group_spec& sp
   options.heartbeat_ticks = facts.heartbeat_ticks;
   options.election_priority = spec.is_stand_in ? 1 : facts.election_priority;
   options.quiesce_after_ticks = facts.quiesce_after_ticks;
-  options.commit_notice_ticks = spec.followers_may_lag ? 1 : 0;
   options.reads = facts.reads;
   options.checksum_of = codec::checksum_of;
   // Every replica draws other election timeouts, or their votes would split again and again.
@@ -155,11 +154,6 @@ void member::advance(clock::time_point now) {
   if (node.link_changes->latest() != link_event_) notice_link_events(now);
 }
 
-void member::propose(propose_request&& r) {
-  close_batch();
-  proposals_.push_back(std::move(r));
-}
-
 void member::propose(std::shared_ptr<open_batch> batch) {
   close_batch();
   open_ = std::move(batch);
@@ -201,6 +195,7 @@ void member::applied(const actors::applied& batch, clock::time_point now) {
   status_.applied(batch.took, now);
   proposal_times_.applied(batch.index, now);
   core().applied(batch.index);
+  core().set_commit_notice_ticks(replica_.data->followers_may_lag() ? 1 : 0);
   // A faulty replica reports entries that it has only passed over. It must keep them in its log,
   // to apply them once it is repaired.
   const auto& monitor = *replica_.monitor;
@@ -455,6 +450,7 @@ void member::accept(std::vector<propose_request>& batch, const raft::proposed& a
     if (r.trace) traced_.appended(std::move(r.trace), index, at.term);
     index = next(index);
     r.done->if_dropped(replica_parts::lost_after_append());
+    let_gate_hold_reply(replica_, r);
     expected.proposals.push_back({r.deadline, std::move(r.done)});
   }
   proposal_times_.taken(at.last, batch.size(), oldest, now);
@@ -464,7 +460,6 @@ void member::accept(std::vector<propose_request>& batch, const raft::proposed& a
 
 /// The proposal is not in the log. It fails, unless another node or a later leader may take it.
 void member::decline(propose_request&& r, const raft::refusal& why) const {
-  const auto group = replica_.spec.exact_name();  // further attempts are for this group only
   switch (why.code) {
     case raft::refusal_code::term_mismatch:
       return r.done->fail(error_code::term_mismatch,
@@ -475,22 +470,13 @@ void member::decline(propose_request&& r, const raft::refusal& why) const {
                                                      std::to_string(r.command.size()) +
                                                      " bytes, which exceeds the group's limit");
     case raft::refusal_code::overloaded:
-      return r.done->fail(error_code::overloaded,
-                          "group '" + group + "' has too much uncommitted data");
+      return r.done->fail(error_code::overloaded, "group '" + replica_.spec.exact_name() +
+                                                      "' has too much uncommitted data");
+    case raft::refusal_code::not_leader:
+      return r.done->decline(why.leader);
     default:
-      break;
+      return r.done->decline({});
   }
-  if (r.may_forward) {
-    const auto leader = why.code == raft::refusal_code::not_leader ? why.leader : raft::node_id{};
-    return send(replica_.node.forwarder, forward_proposal{group, leader, std::move(r)});
-  }
-  // It has been forwarded once already. Its sender tries again, so that requests cannot circle.
-  const auto address = replica_.facts().address_of(why.leader);
-  const auto quoted = codec::quoted_group(group);
-  if (address.empty() || why.leader == replica_.facts().self) {
-    return r.done->fail(error_code::no_leader, "group " + quoted + " has no leader");
-  }
-  r.done->fail(error_code::not_leader, "this node is not the leader of " + quoted, address);
 }
 
 void member::postpone(propose_request&& r) {
@@ -498,13 +484,8 @@ void member::postpone(propose_request&& r) {
   decline(std::move(r), raft::refusal{});
 }
 
-void member::postpone(query_request&& r) const {
-  auto group = r.is_exact ? replica_.spec.exact_name() : replica_.spec.name;
-  send(replica_.node.forwarder, retry_query{std::move(group), std::move(r)});
-}
-
-void member::postpone(std::vector<query_request> queries) const {
-  for (auto& q : queries) postpone(std::move(q));
+void member::postpone(std::vector<query_request> queries) {
+  for (const auto& q : queries) q.done->decline({});
 }
 
 void member::reject_collected(const error& why) {
@@ -523,7 +504,7 @@ void member::postpone_collected() {
 
 void member::divert_collected(const processor_outage& outage) {
   for (auto& q : std::exchange(queries_, {})) {
-    outage.is_brief ? postpone(std::move(q)) : q.done->fail(outage.why);
+    outage.is_brief ? q.done->decline({}) : q.done->fail(outage.why);
   }
   for (auto& r : std::exchange(proposals_, {})) {
     if (outage.stops_group) {

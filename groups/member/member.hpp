@@ -52,7 +52,6 @@ class member {
   /// Tells the core how much time has passed, whether the disk still works, and what has happened
   /// to the links.
   void advance(clock::time_point now);
-  void propose(propose_request&& r);
   /// The batch stays open for further proposals until it is the group's turn.
   void propose(std::shared_ptr<open_batch> batch);
   void query(query_request&& r);
@@ -79,10 +78,8 @@ class member {
 
   // ---- also while not serving -------------------------------------------------------------------
 
-  /// Hands a request to the forwarder, which brings it back after a pause until its deadline. A
-  /// proposal that another node has forwarded is rejected instead, and waits on that node.
+  /// Declines a proposal, without naming a leader.
   void postpone(propose_request&& r);
-  void postpone(query_request&& r) const;
   [[nodiscard]] group_status status(clock::time_point now);
   /// Empty if the replica knows its leader and has caught up since it started.
   [[nodiscard]] std::string not_ready() const { return status_.not_ready(); }
@@ -121,7 +118,7 @@ class member {
   void propose_together(std::vector<propose_request> batch, clock::time_point now);
   void accept(std::vector<propose_request>& batch, const raft::proposed& at, clock::time_point now);
   void decline(propose_request&& r, const raft::refusal& why) const;
-  void postpone(std::vector<query_request> queries) const;
+  static void postpone(std::vector<query_request> queries);
 
   bool handle_output(clock::time_point now);
   void role_changed(const raft::soft_state& soft, clock::time_point now);

@@ -127,6 +127,7 @@ void processor_control::set_aside(control_request&& r) {
   halt_round round{r.wanted, replica_.facts().self, replica_.core->soft().term, is_repeated};
   for (const auto node : replica_.core->peers().members()) round.replies[node] = std::nullopt;
   round.replies[round.leader] = halt(r.wanted);
+  r.done->if_dropped(entry->not_taken());  // the round has begun, so it is not started again
   run_set_aside(std::move(round), entry, replica_.node.links,
                 [done = std::move(r.done), term = std::move(term)](result outcome) mutable {
                   term.reset();
@@ -151,13 +152,12 @@ bool processor_control::carry_out(control_request&& r) {
         r.wanted.kind == control_kind::set_aside || r.wanted.kind == control_kind::skip;
     const bool is_undecided = passes_entry && r.wanted.handlers.empty();
     is_undecided ? set_aside(std::move(r)) : commit(std::move(r));
-  } else if (target.is_none() || !r.may_forward) {
-    r.done->fail(error_code::no_leader, "group '" + group + "' has no leader");
+  } else if (is_keep) {
+    ask_control(*replica_.node.links, target, {replica_.spec.id, r.wanted},
+                r.deadline - control_timeout, control_timeout,
+                [done = std::move(r.done)](result reply) { done->answer(std::move(reply)); });
   } else {
-    ask_part(*replica_.node.links, target, control_question,
-             raft::bytes(codec::encode_group_control({replica_.spec.id, r.wanted})),
-             r.deadline - control_timeout, control_timeout,
-             [done = std::move(r.done)](result reply) { done->answer(std::move(reply)); });
+    r.done->decline(target);
   }
   return false;
 }

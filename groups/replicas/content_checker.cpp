@@ -6,7 +6,6 @@
 
 #include "actors/gather.hpp"
 #include "actors/loop_actor.hpp"
-#include "groups/replicas/control.hpp"
 #include "groups/tables/neighbours.hpp"
 
 namespace troupe::groups {
@@ -26,8 +25,11 @@ constexpr std::size_t checker_requests_max = 4096;
 
 class content_checker::worker {
  public:
-  worker(caf::actor_system& system, const node_parts& node)
-      : node_(node), clock_(system.clock()), check_at_(clock_.now() + same_group_pause) {
+  worker(caf::actor_system& system, const node_parts& node, control_sender control)
+      : node_(node),
+        control_(std::move(control)),
+        clock_(system.clock()),
+        check_at_(clock_.now() + same_group_pause) {
     loop_.start(system, [this](clock::time_point now) { return step(now); });
   }
 
@@ -124,8 +126,8 @@ class content_checker::worker {
           poll(*entry, index, on_loop(entry, std::move(done)));
         },
         [this, entry](completion done) {
-          send_control(entry, {codec::control_kind::compare}, true,
-                       on_loop<result>(entry, std::move(done)));
+          control_(entry->exact_name(), {codec::control_kind::compare},
+                   on_loop<result>(entry, std::move(done)));
         }};
     return &replicas_.insert_or_assign(entry->id(), compared_replica(entry, std::move(io)))
                 .first->second;
@@ -225,6 +227,7 @@ class content_checker::worker {
   }
 
   const node_parts& node_;
+  const control_sender control_;
   caf::actor_clock& clock_;
   const std::shared_ptr<int> pin_count_ = std::make_shared<int>();  ///< shared by each pinned state
 
@@ -242,8 +245,9 @@ class content_checker::worker {
   actors::inbox<mail> inbox_{loop_};
 };
 
-content_checker::content_checker(caf::actor_system& system, const node_parts& node)
-    : worker_(std::make_unique<worker>(system, node)) {}
+content_checker::content_checker(caf::actor_system& system, const node_parts& node,
+                                 control_sender control)
+    : worker_(std::make_unique<worker>(system, node, std::move(control))) {}
 
 content_checker::~content_checker() {
   stop();

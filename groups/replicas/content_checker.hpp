@@ -21,8 +21,12 @@ inline constexpr std::string_view hash_question = "#hash";
 
 class content_checker {
  public:
+  /// Takes a decision to the group's leader.
+  using control_sender =
+      std::function<void(const std::string& group, const codec::control& wanted, completion done)>;
+
   /// `system` and `node` must live until stop() has returned and all replicas have exited.
-  content_checker(caf::actor_system& system, const node_parts& node);
+  content_checker(caf::actor_system& system, const node_parts& node, control_sender control);
   ~content_checker();
   content_checker(const content_checker&) = delete;
   content_checker& operator=(const content_checker&) = delete;

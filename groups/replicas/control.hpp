@@ -14,6 +14,10 @@ namespace troupe {
 
 class node;
 
+namespace actors {
+class peer_links;
+}  // namespace actors
+
 /// `done` is called once, from any thread. Repeating a decision is harmless. Errors: unknown_group,
 /// unknown_peer, refused (the group's state does not allow it), no_leader, not_leader, unreachable,
 /// overloaded, outcome_unknown.
@@ -23,12 +27,16 @@ void control_group(node& on, const std::string& group, const codec::control& wan
 namespace groups {
 
 class group_entry;
+struct control_request;
 
 inline constexpr std::chrono::milliseconds control_timeout{5'000};
 
-/// To the local member; `entry` is null if there is no such group.
-void send_control(const std::shared_ptr<group_entry>& entry, const codec::control& wanted,
-                  bool may_forward, completion done);
+/// To the local replica, which declines a decision that is for the leader unless it leads.
+void send_control(const group_entry& entry, control_request&& r);
+/// To that node's replica, which does not pass it on.
+void ask_control(const actors::peer_links& links, raft::node_id node,
+                 const codec::group_control& sent, actors::clock::time_point now,
+                 std::chrono::milliseconds timeout, completion done);
 
 }  // namespace groups
 }  // namespace troupe

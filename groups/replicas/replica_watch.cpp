@@ -5,7 +5,6 @@
 #include <set>
 #include <utility>
 
-#include "groups/replicas/control.hpp"
 #include "groups/replicas/watched_replica.hpp"
 
 namespace troupe::groups {
@@ -143,20 +142,13 @@ void reject_request(const completion& done, const codec::decode_error& why) {
 
 }  // namespace
 
-std::shared_ptr<report_table> serve_replica_watch(neighbours& others, const node_parts& node,
-                                                  std::uint64_t run) {
+std::shared_ptr<report_table> serve_replica_watch(neighbours& others, std::uint64_t run) {
   auto reports = std::make_shared<report_table>(run);
   others.serve(reports_part, [reports](const raft::bytes& question, const completion& done) {
     const auto asked = codec::decode_report_request(question.view());
     if (!asked) return reject_request(done, asked.error());
     done(response{raft::bytes(codec::encode_report_batch(reports->changes_for(*asked))), {}, {}});
   });
-  others.serve(std::string(control_question),
-               [groups = node.groups](const raft::bytes& question, completion done) {
-                 const auto asked = codec::decode_group_control(question.view());
-                 if (!asked) return reject_request(done, asked.error());
-                 send_control(groups->find(asked->group), asked->wanted, false, std::move(done));
-               });
   return reports;
 }
 

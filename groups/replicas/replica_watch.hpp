@@ -18,12 +18,8 @@ namespace troupe::groups {
 
 class report_table;
 
-/// The name under which a node takes an operator's decision about a group (codec/control.hpp).
-inline constexpr std::string_view control_question = "#control";
-
-/// Responds to the other nodes' watches, and takes the decisions that they forward.
-std::shared_ptr<report_table> serve_replica_watch(neighbours& others, const node_parts& node,
-                                                  std::uint64_t run);
+/// Responds to the other nodes' watches.
+std::shared_ptr<report_table> serve_replica_watch(neighbours& others, std::uint64_t run);
 
 actors::woken_actor spawn_replica_watch(caf::actor_system& system, node_parts node,
                                         std::shared_ptr<report_table> reports);

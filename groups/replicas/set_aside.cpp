@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "groups/replicas/control.hpp"
-#include "groups/replicas/replica_watch.hpp"
 #include "groups/tables/local_groups.hpp"
 #include "groups/tables/neighbours.hpp"
 
@@ -34,14 +33,14 @@ void send_to_each(const actors::peer_links& links, const std::vector<raft::node_
   const auto all = std::make_shared<collected>();
   all->then = std::move(then);
   for (const auto node : nodes) {
-    ask_part(links, node, control_question, raft::bytes(codec::encode_group_control(sent)),
-             clock::now(), halt_timeout, [all, node, count = nodes.size()](result answer) {
-               std::unique_lock lock(all->guard);
-               all->results.emplace(node, std::move(answer));
-               if (all->results.size() < count) return;
-               lock.unlock();
-               all->then(all->results);
-             });
+    ask_control(links, node, sent, clock::now(), halt_timeout,
+                [all, node, count = nodes.size()](result answer) {
+                  std::unique_lock lock(all->guard);
+                  all->results.emplace(node, std::move(answer));
+                  if (all->results.size() < count) return;
+                  lock.unlock();
+                  all->then(all->results);
+                });
   }
 }
 
@@ -54,7 +53,9 @@ void carry_out_decision(const halt_round& round, const std::shared_ptr<group_ent
     return done(raft::unexpected(std::move(why)));
   }
   if (decided->kind == round.wanted.kind) {
-    return send_control(entry, *decided, false, std::move(done));
+    return send_control(*entry,
+                        {*decided, clock::now() + control_timeout,
+                         std::make_shared<actors::promise>(std::move(done), entry->not_taken())});
   }
   follow_decision(*entry->monitor(), *decided);
   std::vector<raft::node_id> peers;

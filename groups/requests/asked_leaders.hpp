@@ -2,23 +2,27 @@
 // takes one out answers it, nobody else does. Answers come from the threads of links, so there is a
 // lock. Knows nothing of what is asked.
 //
-//   bound    what is asked holds an admission of its group: node_facts.requests_max
+//   bound    what is asked holds a place (routed_request.hpp)
 #pragma once
 
 #include <map>
+#include <memory>
 #include <mutex>
 #include <string>
 #include <unordered_map>
 #include <vector>
 
-#include "actors/result.hpp"
+#include "raft/types.hpp"
 
 namespace troupe::groups {
+
+class routed_request;
 
 class asked_leaders {
  public:
   /// Names what was asked; names rise.
-  std::uint64_t add(const std::string& group, raft::node_id leader, actors::promise_ptr done) {
+  std::uint64_t add(const std::string& group, raft::node_id leader,
+                    std::shared_ptr<routed_request> done) {
     std::lock_guard lock(guard_);
     const auto name = next_++;
     by_group_[group].emplace(name, asked{leader, std::move(done)});
@@ -33,10 +37,11 @@ class asked_leaders {
     return true;
   }
   /// Those that were asked of another node than `leader`, up to `newest`.
-  std::vector<actors::promise_ptr> take_others(const std::string& group, raft::node_id leader,
-                                               std::uint64_t newest) {
+  std::vector<std::shared_ptr<routed_request>> take_others(const std::string& group,
+                                                           raft::node_id leader,
+                                                           std::uint64_t newest) {
     std::lock_guard lock(guard_);
-    std::vector<actors::promise_ptr> taken;
+    std::vector<std::shared_ptr<routed_request>> taken;
     const auto all = by_group_.find(group);
     if (all == by_group_.end()) return taken;
     for (auto a = all->second.begin(); a != all->second.end() && a->first <= newest;) {
@@ -60,7 +65,7 @@ class asked_leaders {
  private:
   struct asked {
     raft::node_id leader;
-    actors::promise_ptr done;
+    std::shared_ptr<routed_request> done;
   };
 
   mutable std::mutex guard_;

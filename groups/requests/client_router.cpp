@@ -6,7 +6,6 @@
 
 #include "actors/alarm.hpp"
 #include "actors/deadline.hpp"
-#include "codec/group_name.hpp"
 
 namespace troupe::groups {
 
@@ -52,17 +51,10 @@ struct router_state {
 
 using router_self = client_router_actor::stateful_pointer<router_state>;
 
-std::string name_in(const client_request& r) {
-  return std::string(codec::split_exact_name(r.request.group).name);
-}
-
-/// A node that declines a command for a kind's group quotes the exact name in its message. Later
-/// attempts use that, so they cannot reach a successor of the group. Nor may a query that waits.
-void adopt_exact_name(codec::request& r, std::string_view message) {
-  using kind = codec::request_kind;
-  if (r.kind != kind::propose && r.kind != kind::propose_session && !r.after) return;
-  const auto exact = codec::exact_name_quoted_in(message, r.group);
-  if (!exact.empty()) r.group = exact;
+/// A node that declines a command for a kind's group gives that group's ID. Later attempts use it,
+/// so they cannot reach a successor of the group. Nor may a query that waits.
+bool wants_group_id(const codec::request& r) {
+  return r.group_id.is_none() && (codec::is_command(r) || r.after) && r.group.contains(':');
 }
 
 std::size_t node_at(router_state& state, const std::string& address) {
@@ -104,7 +96,7 @@ void let_idle_nodes_go(router_self self) {
 }
 
 void give_up(const router_state& state, const client_request& r) {
-  auto why = "no node of the cluster could accept the request for group '" + name_in(r) + "'";
+  auto why = "no node of the cluster could accept the request for group '" + r.request.group + "'";
   if (const auto refusal = state.options.refusal(); !refusal.empty()) why += ": " + refusal;
   r.done->fail(error_code::no_leader, why);
 }
@@ -123,25 +115,27 @@ void ask(router_self self, client_request& r) {
   auto& state = self->state;
   const auto left_ms = milliseconds_left(self->clock().now(), r.deadline);
   if (left_ms == 0) return give_up(state, r);
-  const auto node = target_for(state, name_in(r));
+  const auto node = target_for(state, r.request.group);
   auto& known = state.nodes.at(node);
   known.asked = self->clock().now();
   auto request = r.request;
   request.timeout_ms = left_ms;
   request.forwarded = true;  // we follow "not leader" ourselves: one hop less from then on
   const auto deadline = r.deadline;
-  const bool changes = request.kind == codec::request_kind::propose ||
-                       request.kind == codec::request_kind::propose_session;
-  auto done = [me = client_router_actor(self), asked = std::move(r), node,
+  const bool changes = codec::changes_state(request);
+  auto group_id = wants_group_id(request) ? std::make_shared<raft::group_id>() : nullptr;
+  auto done = [me = client_router_actor(self), asked = std::move(r), node, group_id,
                under_way = known.under_way](result answered) mutable {
     if (answered || !is_retriable(answered.error().code) || is_full(answered.error().code)) {
       return asked.done->answer(std::move(answered));
     }
+    if (group_id) asked.request.group_id = *group_id;
     send(me, client_answer{std::move(asked), node, answered.error()});
   };
   send(known.link,
        actors::forward_request{std::move(request), deadline,
-                               std::make_shared<actors::promise>(std::move(done), lost(changes))});
+                               std::make_shared<actors::promise>(std::move(done), lost(changes)),
+                               std::move(group_id)});
 }
 
 void wait(router_self self, client_request r) {
@@ -159,8 +153,7 @@ void try_elsewhere(router_self self, client_answer& a) {
     return a.asked.done->fail(a.why);  // it has waited in vain, which does not mean that none leads
   }
   auto& leaders = state.leaders;
-  const auto group = name_in(a.asked);
-  adopt_exact_name(a.asked.request, a.why.message);
+  const auto group = a.asked.request.group;
   if (a.why.code == error_code::not_leader && !a.why.leader.empty()) {
     if (leaders.size() >= leaders_max) leaders.clear();
     leaders[group] = node_at(state, a.why.leader);

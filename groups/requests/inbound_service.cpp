@@ -1,7 +1,6 @@
 #include "groups/requests/inbound_service.hpp"
 
 #include "codec/address.hpp"
-#include "codec/group_name.hpp"
 #include "codec/session_codec.hpp"
 #include "groups/requests/write_trace.hpp"
 
@@ -44,12 +43,9 @@ completion checked_again(inbound_service::request_check check, std::string user,
   };
 }
 
-/// Of a write that another node traces. `r` gets its group's name back, and `done` ends the trace.
-trace_ptr continue_trace(codec::request& r, completion& done) {
-  auto traced = codec::decode_traced_group(r.group);
-  if (!traced) return nullptr;
-  r.group = std::move(traced->group);
-  auto trace = std::make_shared<write_trace>(traced->parent, "forwarded write", clock::now());
+/// Of a write that another node traces. `done` ends the trace.
+trace_ptr continue_trace(const codec::trace_context& parent, completion& done) {
+  auto trace = std::make_shared<write_trace>(parent, "forwarded write", clock::now());
   done = [trace, reply = std::move(done)](result answered) {
     const auto code = answered ? error_code::ok : answered.error().code;
     // The forwarding node retries every 20 ms, and its own line shows that.
@@ -117,7 +113,7 @@ void inbound_service::requests(std::vector<codec::request> arrived,
   const auto* const client = sink->client();
   // What follows a NUL is only for `check_`: idempotency keys must outlast a credential.
   const auto user = client != nullptr ? client->substr(0, client->find('\0')) : std::string();
-  gathered_requests together(*backend_, client != nullptr ? &user : nullptr);
+  gathered_requests together;
   for (auto& r : arrived) {
     auto done = reply_to(r.id, sink);
     if (is_closed_) {
@@ -134,51 +130,46 @@ void inbound_service::requests(std::vector<codec::request> arrived,
       }
       if (filter_) done = filter_(*client, r, std::move(done));
     }
-    if (r.group == codec::catalog_name && catalog_) {
-      ask_catalog(r, std::move(done));
-      continue;
+    request_origin origin{.source = r.forwarded ? request_source::peer : request_source::relay,
+                          .together = &together};
+    if (client != nullptr) {
+      origin.source = request_source::client;
+      origin.user = &user;
     }
-    if (client == nullptr && !r.forwarded) r.forwarded = backend_->relay(r, done);
-    // The sender asks again if it has time left. One that has gone keeps its place no longer.
-    constexpr std::uint32_t wait_ms_max = 60'000;
-    if (r.after) r.timeout_ms = std::min(r.timeout_ms, wait_ms_max);
-    const std::chrono::milliseconds timeout{r.timeout_ms};
-    switch (r.kind) {
-      case codec::request_kind::propose_session:
-        if (const auto sent = codec::decode_session(r.data); !sent) {
-          done(raft::unexpected(error{error_code::invalid_argument, sent.error().what, {}}));
-          continue;
-        }
-        [[fallthrough]];
-      case codec::request_kind::propose: {
-        const bool in_session = r.kind == codec::request_kind::propose_session;
-        const auto trace = codec::names_a_part(r.group) ? continue_trace(r, done) : nullptr;
-        together.propose(r.group, std::move(r.data),
-                         {timeout, r.expected_term, in_session, trace.get()}, !r.forwarded,
-                         std::move(done));
-        continue;
-      }
-      case codec::request_kind::query:
-        together.query(r.group, std::move(r.data), {timeout, consistency::linearizable, r.after},
-                       std::move(done));
-        continue;
-      case codec::request_kind::query_local:
-        if (r.group == barrier_question) {
-          backend_->barrier(std::string(r.data.view()), timeout, false, std::move(done));
-          continue;
-        }
-        if (parts_ && codec::names_a_part(r.group)) {
-          parts_->answer(r.group, std::move(r.data), std::move(done));
-          continue;
-        }
-        together.query(r.group, std::move(r.data), {timeout, consistency::local, r.after},
-                       std::move(done));
-        continue;
-      default:
-        administer(std::move(r), std::move(done));
-    }
+    dispatch(std::move(r), std::move(origin), std::move(done));
   }
   together.hand_over();
+}
+
+/// Serves the requests that are for the node, and submits those that are for a group.
+void inbound_service::dispatch(codec::request&& r, request_origin origin, completion done) {
+  const auto reject = [&done](const codec::decode_error& why) {
+    done(raft::unexpected(error{error_code::invalid_argument, why.what, {}}));
+  };
+  if (r.group == codec::catalog_name && catalog_) return ask_catalog(r, std::move(done));
+  if (r.kind == codec::request_kind::snapshot) return take_snapshot_part(r, std::move(done));
+  if (r.kind == codec::request_kind::members) {
+    std::vector<codec::member_address> members;
+    for (const auto& [id, address] : facts_->nodes->addresses()) members.push_back({id, address});
+    return done(response{raft::bytes(codec::encode_members(members)), {}, {}});
+  }
+  if (r.service == codec::service_kind::part) {
+    if (parts_) return parts_->answer(r.part, std::move(r.data), std::move(done));
+    return done(raft::unexpected(error{error_code::unknown_group, "no server components", {}}));
+  }
+
+  if (r.service == codec::service_kind::control) {
+    const auto sent = codec::decode_group_control(r.data.view());
+    if (!sent) return reject(sent.error());
+    r.group_id = sent->group;
+  } else if (r.kind == codec::request_kind::propose_session) {
+    if (const auto sent = codec::decode_session(r.data); !sent) return reject(sent.error());
+  }
+  // The sender asks again if it has time left. One that has gone keeps its place no longer.
+  constexpr std::uint32_t wait_ms_max = 60'000;
+  if (r.after) r.timeout_ms = std::min(r.timeout_ms, wait_ms_max);
+  if (r.trace) origin.trace = continue_trace(*r.trace, done);
+  backend_->submit(std::move(r), std::move(origin), std::move(done));
 }
 
 void inbound_service::ask_catalog(const codec::request& r, completion done) const {
@@ -192,33 +183,8 @@ void inbound_service::ask_catalog(const codec::request& r, completion done) cons
   catalog_(*std::move(asked), timeout, std::move(done));
 }
 
-void inbound_service::administer(codec::request r, completion done) {
-  const std::chrono::milliseconds timeout{r.timeout_ms};
-  switch (r.kind) {
-    case codec::request_kind::transfer:
-      return backend_->transfer(r.group, std::string(r.data.view()), timeout, !r.forwarded,
-                                std::move(done));
-    case codec::request_kind::change: {
-      auto wanted = codec::decode_change(r.data.view());
-      if (!wanted) {
-        return done(raft::unexpected(error{error_code::invalid_argument, wanted.error().what, {}}));
-      }
-      return backend_->change(r.group, std::move(*wanted), timeout, !r.forwarded, std::move(done));
-    }
-    case codec::request_kind::snapshot:
-      return take_snapshot_part(r, std::move(done));
-    case codec::request_kind::members: {
-      std::vector<codec::member_address> members;
-      for (const auto& [id, address] : facts_->nodes->addresses()) members.push_back({id, address});
-      return done(response{raft::bytes(codec::encode_members(members)), {}, {}});
-    }
-    default:
-      done(raft::unexpected(error{error_code::invalid_argument, "unknown kind of request", {}}));
-  }
-}
-
 void inbound_service::take_snapshot_part(const codec::request& r, completion done) {
-  const auto entry = groups_->find(r.group);
+  const auto entry = find_group(*groups_, r);
   const auto intake = intake_->get();
   auto part = codec::decode_part(r.data);
   if (!entry || !intake || !part) {

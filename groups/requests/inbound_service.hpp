@@ -59,7 +59,7 @@ class inbound_service : public actors::peer_service {
  private:
   void ask_catalog(const codec::request& r, completion done) const;
   void note(rejection rejected) const;
-  void administer(codec::request r, completion done);
+  void dispatch(codec::request&& r, request_origin origin, completion done);
   void take_snapshot_part(const codec::request& r, completion done);
 
   std::shared_ptr<const node_facts> facts_;

@@ -1,15 +1,23 @@
-// route_rules: what the forwarder does next with a request. Pure: independent of actors, links and
-// clocks. A request to a replica that serves it never gets here.
+// route_rules: what happens next to a request, at every stage of its way through a node. The
+// backend asks when it arrives, and the forwarder from then on. Pure: independent of actors, links
+// and clocks.
 //
-//   source      when it is due: new, or after a pause       after another node has failed it
-//   replica     goes back to the replica, or fails if that  follows the hint, or goes through a
-//               no longer serves it                         relay; otherwise waits
-//   program     goes to the replica if that serves it, and  the same
-//               otherwise to the leader or another holder
-//   redirected  fails with the address of such a node       is never sent
-//   relayed     goes to the leader that the replica named   is not repeated
+//   stage     of this program                            of a client, a peer or a relay
+//   arrived   is offered to a replica that serves it; any other goes to the forwarder
+//   unserved  as when it is due                          is redirected to a holder
+//   declined  goes to the leader that the replica names, is redirected to that leader, or fails
+//             or waits
+//     a query waits                                      waits, unless the replica is restarting
+//   due       is offered to a replica that serves it;    is offered to such a replica, or fails
+//             otherwise goes to the leader or a holder
+//   failed    follows the hint, or goes through a        fails
+//             relay; otherwise waits
 //
-// A request that the replica has just declined goes to the leader that it names, or waits.
+// To redirect a request, the forwarder fails it with the other node's address. A relay sends it to
+// that node instead. So only the node where a request began repeats it, and none can circle.
+//
+// A fixed group is served whenever the node has it, so its queries never leave the node. Callers
+// use them to bring the local replica up to date.
 #pragma once
 
 #include <cstdint>
@@ -19,30 +27,57 @@
 namespace troupe::groups {
 
 enum class request_source : std::uint8_t {
-  replica,    ///< which names the leader, and gets the request back after each pause
-  program,    ///< for a shard that this node does not serve, or a replica that restarts
-  relayed,    ///< by this node for another: it goes to the leader, once
-  redirected  ///< of a client or another node: it fails with the address of a holder
+  program,
+  client,  ///< a native client, which follows hints
+  peer,    ///< another node, which follows hints
+  relay,   ///< another node that cannot reach the leader
+};
+
+enum class request_type : std::uint8_t {
+  command,
+  query,  ///< a linearizable one, or a barrier
+  local_query,
+  administration,  ///< a transfer, or a change of members
+  control,
 };
 
 enum class request_stage : std::uint8_t {
-  declined,  ///< by the local replica, just now
-  due,       ///< it is new, or its pause is over
+  arrived,
+  unserved,  ///< the backend has not offered it to a replica, or that has stopped serving it
+  declined,  ///< the local replica has not taken it, or has dropped it
+  due,       ///< its pause is over
   failed,    ///< on another node, without having been applied
 };
 
+/// What this node's replica can do, in rising order. That of a fixed group is always `serving`.
+enum class replica_service : std::uint8_t {
+  absent,
+  present,      ///< it is loading, does not vote, or has been removed
+  local_reads,  ///< it votes, but has no leader or is far behind
+  serving,
+};
+
+struct local_replica {
+  replica_service service = replica_service::absent;
+  bool is_running = false;  ///< it has an actor
+  bool is_of_kind = false;
+};
+
 struct request_facts {
-  request_source from = request_source::replica;
-  request_stage stage = request_stage::due;
+  request_source from = request_source::program;
+  request_type type = request_type::command;
+  request_stage stage = request_stage::arrived;
   hop last{};
   std::uint32_t hops = 0;  ///< since the last pause
   error_code failure = error_code::ok;
 };
 
 enum class route_action : std::uint8_t {
-  serve_here,
-  send,        ///< by next_hop(); a redirected request fails with that node's address instead
-  check_name,  ///< and then send, unless the directory has no such group
+  offer,       ///< to the local replica
+  route,       ///< hand it to the forwarder
+  send,        ///< to the node of next_hop()
+  redirect,    ///< fail with that node's address
+  check_name,  ///< and then pass it on, unless the directory has no such group
   wait,
   fail,
 };
@@ -57,31 +92,70 @@ struct route_step {
 /// Between two pauses, because stale hints may lead in a circle.
 inline constexpr std::uint32_t hops_max = 4;
 
+constexpr bool is_query(request_type type) {
+  return type == request_type::query || type == request_type::local_query;
+}
+
+/// Whether the request is for the local replica.
+constexpr bool is_served(const request_facts& request, const local_replica& here) {
+  using enum replica_service;
+  const bool is_own = request.from == request_source::program;
+  if (request.type == request_type::control) return here.service >= present;
+  if (request.type == request_type::administration) {
+    return here.service >= (is_own ? local_reads : present);
+  }
+  if (request.type == request_type::local_query) return here.service >= local_reads;
+  // A replica without a leader may be left from an earlier group of that name, and must not give a
+  // client that group's ID for its next attempt.
+  const bool may_be_stale = here.is_of_kind && request.from == request_source::client &&
+                            request.type == request_type::command;
+  // The sender has chosen this node, so the replica gets the chance to name a leader or find one.
+  const bool is_chosen = !is_own && request.stage == request_stage::arrived && !may_be_stale;
+  return here.service >= (is_chosen ? local_reads : serving);
+}
+
+/// Whether a request that the replica has failed goes to the forwarder as `unserved`.
+constexpr bool outlives_replica(const request_facts& request, const local_replica& here) {
+  return request.from == request_source::program && request.failure == error_code::no_leader &&
+         !is_served(request, here);
+}
+
+/// The step that takes a request to another node.
+inline route_step pass_on(request_source from, const known_way& known) {
+  const bool sends = from == request_source::program || from == request_source::relay;
+  return {sends ? route_action::send : route_action::redirect, known.leader, known.is_cut_off};
+}
+
 /// `known` is from the replica that has declined the request, from the node that has failed it, or
 /// from earlier requests.
-inline route_step next_route_step(const request_facts& request, bool is_served_here,
-                                  const known_way& known) {
-  const route_step to_leader{route_action::send, known.leader, known.is_cut_off};
+inline route_step next_route_step(const request_facts& request, const local_replica& here,
+                                  const known_way& known = {}) {
+  const bool is_own = request.from == request_source::program;
   const bool knows_leader = !known.leader.is_none();
+  const route_step stay{is_own ? route_action::wait : route_action::fail};
   switch (request.stage) {
+    case request_stage::arrived:
+      return {is_served(request, here) ? route_action::offer : route_action::route};
     case request_stage::declined:
-      return knows_leader || known.is_cut_off ? to_leader : route_step{};
+      if (is_query(request.type)) return here.is_running ? route_step{route_action::wait} : stay;
+      return knows_leader || (is_own && known.is_cut_off) ? pass_on(request.from, known) : stay;
     case request_stage::failed:
-      if (request.hops >= hops_max || request.last.is_relay) return {};
+      if (!is_own || request.hops >= hops_max || request.last.is_relay) return stay;
       if (request.failure == error_code::unreachable) {
         return {route_action::send, request.last.to, true};
       }
-      return knows_leader ? to_leader : route_step{};
+      return knows_leader ? pass_on(request.from, known) : stay;
+    case request_stage::unserved:
+      // Never offered from here, because a client's request has not been screened.
+      if (!is_own) return {route_action::check_name};
+      break;
     case request_stage::due:
       break;
   }
-  if (request.from == request_source::relayed) return {route_action::send, request.last.to};
-  if (is_served_here && request.from != request_source::redirected) {
-    return {route_action::serve_here};
-  }
-  // It may be another node's, and must not go on. The backend routes those of this program again.
-  if (request.from == request_source::replica) return {route_action::fail};
-  return knows_leader ? to_leader : route_step{route_action::check_name, {}, known.is_cut_off};
+  if (is_served(request, here)) return here.is_running ? route_step{route_action::offer} : stay;
+  if (!is_own) return stay;
+  return knows_leader ? pass_on(request.from, known)
+                      : route_step{route_action::check_name, {}, known.is_cut_off};
 }
 
 }  // namespace troupe::groups

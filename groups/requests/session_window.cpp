@@ -26,9 +26,8 @@ bool session_retries(error_code code) {
 
 /// All other errors describe only one attempt.
 bool describes_command(const error& why) {
-  return (why.code == error_code::refused && !codec::is_access_denial(why.message)) ||
-         (why.code == error_code::outcome_unknown &&
-          why.message.starts_with(codec::applied_without_reply));
+  return (why.code == error_code::refused && why.reason != error_reason::access_denied) ||
+         (why.code == error_code::outcome_unknown && why.reason == error_reason::reply_lost);
 }
 
 result timed_out_in_window() {
@@ -54,7 +53,7 @@ std::optional<session_window::completed> session_window::on_result(std::uint64_t
   if (describes_command(r.error())) return finish(command, std::move(r));
   const auto code = r.error().code;
   const bool is_out_of_order =
-      code == error_code::overloaded && r.error().message == codec::session_out_of_order;
+      code == error_code::overloaded && r.error().reason == error_reason::out_of_order;
   if (!is_out_of_order && !session_retries(code)) {
     // If the error is the processor's own, it is stored now, and one more attempt shows that.
     const bool rechecks = command.may_be_applied && !std::exchange(command.was_rechecked, true);

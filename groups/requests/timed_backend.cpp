@@ -6,18 +6,27 @@
 #include "actors/deadline.hpp"
 
 namespace troupe::groups {
+namespace {
 
-void call_after(const group_backend& backend, std::chrono::milliseconds pause,
-                std::function<void()> task) {
-  const auto* const timed = dynamic_cast<const timed_backend*>(&backend);
-  if (timed == nullptr) {
-    return std::thread([pause, task = std::move(task)] {
-             std::this_thread::sleep_for(pause);
-             actors::call_back(task);
-           })
-        .detach();
+struct thread_clock final : backend_clock {
+  void run_after(std::chrono::milliseconds pause, std::function<void()> task) const override {
+    std::thread([pause, task = std::move(task)] {
+      std::this_thread::sleep_for(pause);
+      actors::call_back(task);
+    }).detach();
   }
-  if (!timed->added_.post([&](auto& added) { added.emplace_back(pause, task); })) task();
+};
+
+}  // namespace
+
+const backend_clock& clock_of(const group_backend& backend) {
+  static constexpr thread_clock of_fakes;
+  const auto* const own = dynamic_cast<const backend_clock*>(&backend);
+  return own != nullptr ? *own : of_fakes;
+}
+
+void timed_backend::run_after(std::chrono::milliseconds pause, std::function<void()> task) const {
+  if (!added_.post([&](auto& added) { added.emplace_back(pause, task); })) task();
 }
 
 void timed_backend::start_timer(caf::actor_system& system) {

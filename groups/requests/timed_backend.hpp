@@ -15,22 +15,35 @@
 
 namespace troupe::groups {
 
-/// Calls `task` on an I/O thread of the backend, so it must not block. A backend without a timer,
-/// which is a test's fake, gets a thread for each task.
-void call_after(const group_backend& backend, std::chrono::milliseconds pause,
-                std::function<void()> task);
-
-class timed_backend : public group_backend {
+/// An additional base class of a backend: the time of its callers, which is virtual in a simulation.
+class backend_clock {
  public:
+  using time_point = std::chrono::steady_clock::time_point;
+
+  [[nodiscard]] virtual time_point time_now() const { return std::chrono::steady_clock::now(); }
+  /// Calls `task` on an I/O thread of the backend, so it must not block.
+  virtual void run_after(std::chrono::milliseconds pause, std::function<void()> task) const = 0;
+
+ protected:
+  ~backend_clock() = default;
+};
+
+/// A backend without a clock, which is a test's fake, gets a thread for each task.
+const backend_clock& clock_of(const group_backend& backend);
+inline void call_after(const group_backend& backend, std::chrono::milliseconds pause,
+                       std::function<void()> task) {
+  clock_of(backend).run_after(pause, std::move(task));
+}
+
+class timed_backend : public group_backend, public backend_clock {
+ public:
+  void run_after(std::chrono::milliseconds pause, std::function<void()> task) const override;
   void start_timer(caf::actor_system& system);
   /// Runs the waiting tasks now, and later ones at once. The backend must already reject requests
   /// with shutting_down, which ends their retries.
   void stop_timer();
 
  private:
-  friend void call_after(const group_backend& backend, std::chrono::milliseconds pause,
-                         std::function<void()> task);
-  using time_point = actors::loop_actor::time_point;
   using new_tasks = std::vector<std::pair<std::chrono::milliseconds, std::function<void()>>>;
 
   time_point run_due(time_point now);

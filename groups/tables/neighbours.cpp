@@ -31,8 +31,9 @@ void ask_part(const actors::peer_links& links, raft::node_id node, std::string_v
               raft::bytes payload, clock::time_point now, std::chrono::milliseconds timeout,
               completion done) {
   codec::request r;
-  r.kind = codec::request_kind::query_local;
-  r.group = part;
+  r.kind = codec::request_kind::service;
+  r.service = codec::service_kind::part;
+  r.part = part;
   r.data = std::move(payload);
   ask_node(links, node, std::move(r), now, timeout, std::move(done));
 }

@@ -1,6 +1,6 @@
 // neighbours: peer RPC between a server component (a "part") and the same component on other nodes.
-// Requests use the existing links and are addressed to an invalid group name: a part's name starts
-// with '#'. Independent of the payload.
+// Requests use the existing links, as codec::service_kind::part. A part's name starts with '#'.
+// Independent of the payload.
 //
 // Thread-safe and non-blocking. A program without the part responds with unknown_group. Bounds:
 // those of a link (actors/links/peer_link.hpp) and of a frame: 16 MiB per request or response.
