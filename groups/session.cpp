@@ -17,14 +17,17 @@ namespace troupe {
 class session::internals : public std::enable_shared_from_this<internals> {
  public:
   internals(group where, const codec::session_header& header)
-      : where_(std::move(where)), id_(header.client), window_(header) {}
+      : where_(std::move(where)),
+        clock_(groups::clock_of(*where_.backend())),
+        id_(header.client),
+        window_(header) {}
 
   [[nodiscard]] std::uint64_t id() const { return id_; }
   [[nodiscard]] const group& where() const { return where_; }
 
   void propose(std::string_view command, std::chrono::milliseconds timeout,
                std::optional<raft::term> expected_term, completion done) {
-    const auto now = clock::now();
+    const auto now = clock_.time_now();
     std::unique_lock lock(guard_);
     if (window_.is_full()) {
       lock.unlock();
@@ -47,7 +50,7 @@ class session::internals : public std::enable_shared_from_this<internals> {
     while (auto action = window_.next_action(now)) {
       lock.unlock();
       std::visit([this](auto& a) { perform(std::move(a)); }, *action);
-      now = clock::now();
+      now = clock_.time_now();
       lock.lock();
     }
     is_draining_ = false;
@@ -67,14 +70,14 @@ class session::internals : public std::enable_shared_from_this<internals> {
   }
 
   void perform(window::timer t) {
-    groups::call_after(*where_.backend(), t.delay, [self = shared_from_this(), t] {
+    clock_.run_after(t.delay, [self = shared_from_this(), t] {
       self->step([&](window& w, clock::time_point) { return w.on_timer(t); });
     });
   }
 
   template <class Input>
   void step(const Input& input) {
-    const auto now = clock::now();
+    const auto now = clock_.time_now();
     std::unique_lock lock(guard_);
     auto completed = input(window_, now);
     drain(lock, now);
@@ -83,6 +86,7 @@ class session::internals : public std::enable_shared_from_this<internals> {
   }
 
   group where_;
+  const groups::backend_clock& clock_;  ///< of `where_`
   std::uint64_t id_;
   std::mutex guard_;
   window window_;

@@ -19,7 +19,7 @@ void call_queue::add(call next) {
     return;
   }
   waiting_bytes_ += next.bytes;
-  waiting_.push_back({std::move(next), clock::now()});
+  waiting_.push_back({std::move(next), time_.now()});
   advance();
 }
 
@@ -27,7 +27,7 @@ void call_queue::finish(kind was, error_code code) {
   if (was == kind::query) --queries_;
   if (was != kind::command) return;
   --commands_;
-  if (!is_retriable(code) && code != error_code::outcome_unknown) last_progress_ = clock::now();
+  if (!is_retriable(code) && code != error_code::outcome_unknown) last_progress_ = time_.now();
 }
 
 void call_queue::advance() {
@@ -36,7 +36,7 @@ void call_queue::advance() {
     waiting_.pop_front();
     waiting_bytes_ -= next.bytes;
     const auto waited = std::chrono::floor<std::chrono::milliseconds>(
-        clock::now() - std::max(arrived, last_progress_));
+        time_.now() - std::max(arrived, last_progress_));
     if (waited.count() > 0 && waited >= next.timeout) {
       const auto code =
           next.is == kind::command ? error_code::no_leader : error_code::read_timed_out;

@@ -39,7 +39,8 @@ class call_queue {
     std::function<void(std::chrono::milliseconds, caf::response_promise)> start;
   };
 
-  explicit call_queue(std::size_t commands_at_once) : commands_at_once_(commands_at_once) {}
+  call_queue(const caf::actor_clock& time, std::size_t commands_at_once)
+      : time_(time), commands_at_once_(commands_at_once) {}
 
   void add(call next);
   /// Notes the result of a started call. It starts nothing, so `start` may call it.
@@ -55,6 +56,7 @@ class call_queue {
 
   [[nodiscard]] bool may_start(kind next) const;
 
+  const caf::actor_clock& time_;
   std::size_t commands_at_once_;
   std::deque<waiting_call> waiting_;
   std::size_t waiting_bytes_ = 0;

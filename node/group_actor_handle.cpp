@@ -24,12 +24,13 @@ class group_handle_state {
   group_handle_state(caf::abstract_actor& handle, group to, std::optional<session> given)
       : to_(std::move(to)),
         pending_(handle),
+        queue_(handle.home_system().clock(), groups::session_window::commands_max),
         commands_(to_, std::move(given), pending_, [this](caf::response_promise& asked, result r) {
           respond(kind::command, asked, std::move(r));
         }) {}
 
   void add(const group_command& c, caf::response_promise promise) {
-    auto start = [this, sent = c, arrived = call_queue::clock::now()](
+    auto start = [this, sent = c, arrived = commands_.time_now()](
                      std::chrono::milliseconds left, caf::response_promise asked) mutable {
       sent.options.timeout = left;
       commands_.add(std::move(sent), arrived, std::move(asked));
@@ -67,7 +68,7 @@ class group_handle_state {
 
   group to_;
   pending_calls pending_;
-  call_queue queue_{groups::session_window::commands_max};
+  call_queue queue_;
   session_sender commands_;
 };
 

@@ -56,9 +56,8 @@ void session_pool::open(std::chrono::milliseconds timeout,
 std::optional<session> session_pool::take() {
   const std::lock_guard lock(guard_);
   // A session that expires during a command's retries would leave its outcome unknown.
-  if (!idle_.empty() && clock::now() - idle_.back().second > pooled_session_time_to_live / 2) {
-    idle_.clear();
-  }
+  const auto now = groups::clock_of(*target_.backend()).time_now();
+  if (!idle_.empty() && now - idle_.back().second > pooled_session_time_to_live / 2) idle_.clear();
   if (idle_.empty()) return std::nullopt;
   auto newest = std::move(idle_.back().first);
   idle_.pop_back();
@@ -67,7 +66,7 @@ std::optional<session> session_pool::take() {
 
 void session_pool::give_back(session idle) {
   const std::lock_guard lock(guard_);
-  idle_.emplace_back(std::move(idle), clock::now());
+  idle_.emplace_back(std::move(idle), groups::clock_of(*target_.backend()).time_now());
 }
 
 void session_pool::clear() {

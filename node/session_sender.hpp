@@ -13,6 +13,7 @@
 #include <memory>
 #include <optional>
 
+#include "groups/requests/timed_backend.hpp"
 #include "node/session_pool.hpp"
 #include "troupe/caf.hpp"
 
@@ -27,7 +28,8 @@ class session_sender {
   /// With `given`, it uses only that session, and reports its expiry.
   session_sender(group to, std::optional<session> given, pending_calls& pending, responder respond);
 
-  /// `arrived` is when the handle received the command.
+  [[nodiscard]] clock::time_point time_now() const { return clock_.time_now(); }
+  /// `arrived` is the time_now() when the handle received the command.
   void add(group_command sent, clock::time_point arrived, caf::response_promise promise);
 
  private:
@@ -50,6 +52,7 @@ class session_sender {
   void finish(pending_command& ended, result r);
 
   group to_;
+  const groups::backend_clock& clock_ = groups::clock_of(*to_.backend());
   std::shared_ptr<session_pool> pool_;  ///< null with a given session
   std::optional<session> session_;
   pending_calls& pending_;

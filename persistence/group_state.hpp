@@ -40,6 +40,8 @@ class state_write : public state_batch {
   /// counts; before the first it is the empty batch.
   virtual void set_savepoint() = 0;
   virtual void rollback() = 0;
+  /// The processor has run the command at `index`, whose writes are those since the savepoint.
+  virtual void end_command(raft::log_index /*index*/, const reply& /*replied*/) {}
 
   /// From now on as after a failed read: read_status() and commit() answer `why`, so that nothing
   /// of the batch stays. Who does not implement it cannot go on.

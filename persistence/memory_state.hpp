@@ -30,6 +30,9 @@ void scan_keys(const memory_keys& keys, std::string_view prefix, std::string_vie
 /// if somebody still holds a view of them, and otherwise costs what it changes.
 class memory_space {
  public:
+  memory_space() = default;
+  explicit memory_space(memory_keys initial) { now_->keys = std::move(initial); }
+
   [[nodiscard]] const memory_keys& keys() const { return now_->keys; }
   /// The keys as they are at this moment, whatever follows.
   [[nodiscard]] std::unique_ptr<state_view> view() const;
@@ -86,6 +89,9 @@ class memory_state final : public group_state {
  public:
   memory_state() = default;
   explicit memory_state(raft::configuration initial) { point_.peers = std::move(initial); }
+  /// As after a restart with these keys() and own_keys().
+  memory_state(applied_state at, memory_keys keys, memory_keys own_keys)
+      : data_(std::move(keys)), own_(std::move(own_keys)), point_(std::move(at)) {}
 
   [[nodiscard]] applied_state point() const override { return point_; }
   [[nodiscard]] raft::log_index applied() const override { return point_.index; }

@@ -1,10 +1,10 @@
 // simulation: a cluster on the calling thread, in virtual time, with its state in memory. It runs
-// the real Raft core, shard, driver and client retries; the network, disks and clocks are models.
-// Independent of test frameworks.
+// the real Raft core, processor hosts, sessions, shard, driver and client retries; the network,
+// disks and clocks are models. Independent of test frameworks.
 //
 // The same seed and the same calls give the same run. After each log entry it compares the writes
 // and responses of all replicas, also when a restarted node replays its log, and throws failure if
-// they differ. Callbacks of a ref run on the calling thread, while the simulation runs.
+// they differ. Callbacks and CAF actors run on the calling thread, while the simulation runs.
 #pragma once
 
 #include <cstdint>
@@ -21,6 +21,12 @@
 #include "troupe/kinds.hpp"
 #include "troupe/processor.hpp"
 #include "troupe/test_cluster.hpp"
+
+namespace troupe::groups {
+/// caf.hpp defines it.
+template <class Make>
+kind_definition actor_definition_of(const std::string& name, Make make);
+}  // namespace troupe::groups
 
 namespace troupe::durable {
 class shard;
@@ -83,9 +89,19 @@ class simulation final : public test_cluster {
   /// all. To create and remove them, use testing::processes.
   simulation(const processor_factory& make, const std::string& group,
              const simulation_options& options = {});
-  /// The same with a kind_definition, which needs `make`. The group's ID is 1.
+  /// The same with a kind_definition, also one from actor_kind(). The group's ID is 1.
   simulation(const kind_definition& kind, const std::string& group,
              const simulation_options& options = {});
+  /// For a processor that is a CAF actor; include caf.hpp. `make` is the last argument of
+  /// add_actor() or add_actor_processor(), or of their forms for kinds if `group` is `KIND:KEY`.
+  /// The actor and its children run in virtual time, so none of them may be detached or blocking.
+  template <class Make>
+  simulation(const std::string& group, Make make, const simulation_options& options = {})
+      : test_cluster(options.nodes, options.zones, options.replicas, options.seed),
+        options_(options) {
+    create_group(groups::actor_definition_of(group, std::move(make)), group);
+    start_all();
+  }
   ~simulation() override;
 
   bool run_until(const std::function<bool()>& is_done, duration timeout) override;
@@ -155,6 +171,7 @@ class simulation final : public test_cluster {
       const std::string& name) const;
   void add_stub(durable::effect_definition added);
   void create_cluster(const std::string& name, const durable::simulated_program& program);
+  void create_group(const kind_definition& defined, const std::string& group);
   void start_all();
   void command_shard(int shard, const durable::shard_command& command);
   void check_backup(const backup_ptr& from) const;

@@ -120,6 +120,7 @@ void monitored_write::rollback() {
 }
 
 void monitored_write::end_command(raft::log_index index, const reply& r) {
+  stored_->end_command(index, r);
   if (!digests_.is_enabled) return;
   if (writes_.size() > 1) std::sort(writes_.begin(), writes_.end());
   std::uint64_t net = index.value();

@@ -46,6 +46,17 @@ class monitored_state final : public persistence::group_state,
   enum class timing : std::uint8_t { none, unknown, timed };
   [[nodiscard]] timing time_use() const { return timing_; }
   void set_time_use(timing use) const { timing_ = use; }
+  /// The processor's options of these names; false until its host has declared them.
+  [[nodiscard]] bool followers_may_lag() const { return followers_may_lag_; }
+  [[nodiscard]] bool followers_may_apply_late() const { return followers_may_apply_late_; }
+  void set_follower_options(bool may_lag, bool may_apply_late) {
+    followers_may_lag_ = may_lag;
+    followers_may_apply_late_ = may_apply_late;
+  }
+
+  /// Whether this start of the replica has ended, which a processor's actor cannot see in a call.
+  [[nodiscard]] bool has_stopped() const { return has_stopped_; }
+  void note_stop() { has_stopped_ = true; }
 
   /// Changes the monitor's facts, unless the replica has started again since.
   template <class Change>
@@ -82,6 +93,9 @@ class monitored_state final : public persistence::group_state,
   const std::shared_ptr<apply_monitor> monitor_;
   const std::uint64_t start_;
   mutable std::atomic<timing> timing_{timing::none};
+  std::atomic<bool> followers_may_lag_{false};
+  std::atomic<bool> followers_may_apply_late_{false};
+  std::atomic<bool> has_stopped_{false};
   const std::uint32_t abandoned_at_start_ = monitor_->abandoned_calls();
   persistence::status reloaded_;
   std::mutex guard_;
@@ -117,7 +131,7 @@ class monitored_write final : public persistence::state_write,
 
   [[nodiscard]] apply_monitor& monitor() const { return state_->monitor(); }
   /// Adds the writes since the last savepoint, and the reply, to the digests.
-  void end_command(raft::log_index index, const reply& r);
+  void end_command(raft::log_index index, const reply& r) override;
 
  private:
   struct hashed_write {

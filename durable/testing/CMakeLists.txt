@@ -13,3 +13,4 @@ troupe_folder(testing DEPENDS troupe::durable
               PRIVATE_DEPENDS $<BUILD_INTERFACE:nlohmann_json::nlohmann_json>
               WITHOUT ${relay_sources})
 target_sources(troupe_testing PRIVATE $<TARGET_OBJECTS:troupe_link_relay>)
+troupe_use_precompiled(actors troupe_testing)

@@ -17,37 +17,6 @@ namespace troupe::durable {
 /// The last write to each key; nullopt for an erased key.
 using written_rows = std::map<std::string, std::optional<std::string>>;
 
-/// Passes everything on to another batch, and remembers the last write to each key.
-class recording_batch final : public state_batch {
- public:
-  /// `copies`, unless it is null, receives the written rows.
-  recording_batch(state_batch& target, written_rows* copies) : target_(target), copies_(copies) {}
-
-  [[nodiscard]] std::optional<std::string> get(std::string_view key) const override {
-    return target_.get(key);
-  }
-  void scan(std::string_view prefix, std::string_view from,
-            const persistence::key_visitor& visit) const override {
-    target_.scan(prefix, from, visit);
-  }
-  void scan_reverse(std::string_view prefix, std::string_view before,
-                    const persistence::key_visitor& visit) const override {
-    target_.scan_reverse(prefix, before, visit);
-  }
-  void put(std::string_view key, std::string_view value) override;
-  void erase(std::string_view key) override;
-
-  /// Independent of the order in which different keys were written.
-  [[nodiscard]] std::size_t hash() const;
-  /// The rows that have been written, with their present values.
-  [[nodiscard]] written_rows rows() const;
-
- private:
-  state_batch& target_;
-  written_rows* copies_;
-  std::map<std::string, std::size_t> value_hashes_;  ///< 0 for an erased key
-};
-
 /// A node, with the version of the program that it ran then.
 struct applier {
   int node = 0;

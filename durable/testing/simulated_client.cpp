@@ -10,19 +10,25 @@
 namespace troupe::durable {
 namespace {
 
+bool is_set(const std::shared_ptr<const bool>& flag) {
+  return flag && *flag;
+}
+
 /// Owned by the cluster's events and nodes, so it does not outlive the cluster.
 class client_request : public std::enable_shared_from_this<client_request> {
  public:
   /// A command has no `query`.
-  client_request(simulated_cluster& cluster, int from, std::uint32_t shard, raft::bytes data,
-                 std::optional<query_options> query, std::optional<raft::term> expected_term,
-                 completion done)
+  client_request(simulated_cluster& cluster, int from, std::shared_ptr<const bool> is_killed,
+                 std::uint32_t shard, raft::bytes data, std::optional<query_options> query,
+                 const propose_options& command, completion done)
       : cluster_(cluster),
         from_(from),
+        is_killed_(std::move(is_killed)),
         shard_(shard),
         data_(std::move(data)),
         query_(query),
-        expected_term_(expected_term),
+        type_(command.in_session ? raft::entry_type::session : raft::entry_type::data),
+        expected_term_(command.expected_term),
         done_(std::move(done)) {}
 
   void start(std::chrono::milliseconds timeout) {
@@ -40,7 +46,7 @@ class client_request : public std::enable_shared_from_this<client_request> {
   template <class Step>
   void later(std::chrono::milliseconds delay, Step step) {
     cluster_.events().after(delay, [self = shared_from_this(), step = std::move(step)] {
-      if (self->done_) step(*self);
+      if (self->done_ && !is_set(self->is_killed_)) step(*self);
     });
   }
 
@@ -66,7 +72,7 @@ class client_request : public std::enable_shared_from_this<client_request> {
     if (query_) {
       member.query(data_, *query_, std::move(respond));
     } else {
-      member.propose(data_, expected_term_, std::move(respond));
+      member.propose(data_, type_, expected_term_, std::move(respond));
     }
   }
 
@@ -95,9 +101,11 @@ class client_request : public std::enable_shared_from_this<client_request> {
 
   simulated_cluster& cluster_;
   int from_;
+  std::shared_ptr<const bool> is_killed_;
   std::uint32_t shard_;
   raft::bytes data_;
   std::optional<query_options> query_;
+  raft::entry_type type_;
   std::optional<raft::term> expected_term_;
   completion done_;  ///< empty once it was called
   bool is_in_flight_ = false;
@@ -117,11 +125,10 @@ void simulated_client::propose(const std::string& group, raft::bytes command,
                                const propose_options& options, completion done) {
   const auto cluster = cluster_.lock();
   if (!cluster) return done(simulation_ended());
-  if (options.in_session) cluster->fail("a simulation does not support sessions");
   const auto shard = cluster->find_shard(group);
   if (!shard) return done(no_such_group(group));
-  std::make_shared<client_request>(*cluster, node_, *shard, std::move(command), std::nullopt,
-                                   options.expected_term, std::move(done))
+  std::make_shared<client_request>(*cluster, node_, is_killed_, *shard, std::move(command),
+                                   std::nullopt, options, std::move(done))
       ->start(options.timeout);
 }
 
@@ -131,9 +138,23 @@ void simulated_client::query(const std::string& group, raft::bytes request,
   if (!cluster) return done(simulation_ended());
   const auto shard = cluster->find_shard(group);
   if (!shard) return done(no_such_group(group));
-  std::make_shared<client_request>(*cluster, node_, *shard, std::move(request), options,
-                                   std::nullopt, std::move(done))
+  std::make_shared<client_request>(*cluster, node_, is_killed_, *shard, std::move(request), options,
+                                   propose_options{}, std::move(done))
       ->start(options.timeout);
+}
+
+simulated_client::time_point simulated_client::time_now() const {
+  const auto cluster = cluster_.lock();
+  return cluster ? time_point(cluster->events().now()) : time_point{};
+}
+
+void simulated_client::run_after(std::chrono::milliseconds pause,
+                                 std::function<void()> task) const {
+  const auto cluster = cluster_.lock();
+  if (!cluster) return;
+  cluster->events().after(pause, [is_killed = is_killed_, task = std::move(task)] {
+    if (!is_set(is_killed)) task();
+  });
 }
 
 }  // namespace troupe::durable

@@ -1,31 +1,39 @@
 // simulated_client: carries a test's requests to simulated nodes. Like a real client, it finds the
-// leader and retries only what was not applied. Independent of what the requests mean.
+// leader and retries only what was not applied. Its clock runs a session's retries in virtual time.
+// Independent of what the requests mean.
 #pragma once
 
 #include <memory>
 #include <string>
 
+#include "groups/requests/timed_backend.hpp"
 #include "troupe/group.hpp"
 
 namespace troupe::durable {
 
 class simulated_cluster;
 
-class simulated_client final : public group_backend {
+class simulated_client final : public group_backend, public groups::backend_clock {
  public:
   /// Requests fail with shutting_down once the cluster is gone. A client on a node reaches only
-  /// the nodes that are connected to it; the test's client, on node 0, reaches all.
-  simulated_client(std::weak_ptr<simulated_cluster> cluster, int node)
-      : cluster_(std::move(cluster)), node_(node) {}
+  /// the nodes that are connected to it; the test's client, on node 0, reaches all. Once
+  /// `*is_killed` is true, it sends nothing and calls nothing, like a killed process.
+  simulated_client(std::weak_ptr<simulated_cluster> cluster, int node,
+                   std::shared_ptr<const bool> is_killed = nullptr)
+      : cluster_(std::move(cluster)), node_(node), is_killed_(std::move(is_killed)) {}
 
   void propose(const std::string& group, raft::bytes command, const propose_options& options,
                completion done) override;
   void query(const std::string& group, raft::bytes request, const query_options& options,
              completion done) override;
 
+  [[nodiscard]] time_point time_now() const override;
+  void run_after(std::chrono::milliseconds pause, std::function<void()> task) const override;
+
  private:
   std::weak_ptr<simulated_cluster> cluster_;
   int node_;
+  std::shared_ptr<const bool> is_killed_;
 };
 
 }  // namespace troupe::durable

@@ -7,6 +7,7 @@
 #include "durable/shard/storage/rows.hpp"
 #include "durable/testing/simulated_client.hpp"
 #include "groups/index_margin.hpp"
+#include "persistence/group_agreement.hpp"
 #include "raft/rescue.hpp"
 
 namespace troupe::durable {
@@ -22,13 +23,15 @@ simulated_cluster::simulated_cluster(std::string name, const simulated_program& 
       nodes_(options.nodes, simulated_node{program}),
       links_(static_cast<std::size_t>(options.nodes) * options.nodes),
       active_version_(program.app ? program.app->version : 1) {
+  const persistence::memory_keys own_keys{{std::string(persistence::agreement_key),
+                                           codec::encode_agreement({codec::newest_group_level})}};
   const auto count = static_cast<std::uint32_t>(layout.size());
   for (std::uint32_t index = 0; index < count; ++index) {
     shards_by_name_[codec::shard_group_name(name_, index, count)] = index;
     auto& shard = shards_.emplace_back();
     shard.voters = raft::make_configuration(layout[index]);
-    const auto empty =
-        std::make_shared<const checkpoint>(checkpoint{{{}, {}, shard.voters}, active_version_, {}});
+    const auto empty = std::make_shared<const checkpoint>(
+        checkpoint{{{}, {}, shard.voters}, active_version_, {}, own_keys});
     for (const auto voter : layout[index]) {
       const auto id = static_cast<int>(voter.value());
       shard.members.try_emplace(id, *this, id, index, empty);
@@ -47,6 +50,12 @@ troupe::group simulated_cluster::app_group() {
 troupe::group simulated_cluster::group(std::uint32_t shard, int from) {
   return {codec::shard_group_name(name_, shard, shard_count()),
           std::make_shared<simulated_client>(weak_from_this(), from)};
+}
+
+group_context simulated_cluster::context_on(int id, std::uint32_t shard) {
+  const auto name = codec::shard_group_name(name_, shard, shard_count());
+  return {{name, raft::group_id{1}},
+          {name, std::make_shared<simulated_client>(weak_from_this(), id, node(id).is_killed)}};
 }
 
 std::optional<std::uint32_t> simulated_cluster::find_shard(const std::string& group) const {
@@ -117,11 +126,13 @@ void simulated_cluster::start(int id) {
     if (peer != id) reset_link(id, peer, 100);
   }
   node(id).is_running = true;
+  node(id).is_killed = std::make_shared<bool>(false);
   for (auto* member : members_on(id)) member->start();
 }
 
 void simulated_cluster::kill(int id) {
   node(id).is_running = false;
+  *node(id).is_killed = true;
   node(id).is_paused = false;
   node(id).known_offset_ms.reset();
   for (auto* member : members_on(id)) member->kill();

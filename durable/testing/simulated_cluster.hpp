@@ -14,13 +14,14 @@
 #include <string>
 #include <vector>
 
+#include "durable/shard/shard.hpp"
 #include "durable/testing/effect_recorder.hpp"
 #include "durable/testing/event_queue.hpp"
 #include "durable/testing/replica_comparison.hpp"
 #include "durable/testing/shard_layout.hpp"
 #include "durable/testing/simulated_member.hpp"
 #include "durable/testing/simulation_hooks.hpp"
-#include "troupe/test_cluster.hpp"
+#include "troupe/simulation.hpp"
 
 namespace troupe::durable {
 
@@ -30,11 +31,20 @@ class replica_divergence : public testing::failure {
   using testing::failure::failure;
 };
 
+/// What a node runs: an app, or else the group that `kind` defines.
+struct simulated_program {
+  std::shared_ptr<const app_definition> app{};
+  std::function<std::shared_ptr<processor>(shard::listener, std::uint32_t index)> make_shard{};
+  kind_definition kind{};
+};
+
 struct simulated_node {
   simulated_program program;  ///< change it only while the node is down
   std::chrono::milliseconds clock_offset{};
   bool is_running = false;
   bool is_paused = false;
+  /// Of its latest start. It stays true when the node starts again.
+  std::shared_ptr<bool> is_killed{};
   /// Its cluster time less the monotonic time, as in clock_samples::known.
   std::optional<std::uint64_t> known_offset_ms{};
 };
@@ -82,6 +92,8 @@ class simulated_cluster : public std::enable_shared_from_this<simulated_cluster>
   void send(std::uint32_t shard, raft::message m, const checkpoint_ptr& snapshot);
   /// For a client on node `from`, or for the test.
   [[nodiscard]] troupe::group group(std::uint32_t shard, int from = 0);
+  /// For the processor on this node, which is running. Its requests end when the node is killed.
+  [[nodiscard]] group_context context_on(int id, std::uint32_t shard);
   [[nodiscard]] std::optional<std::uint32_t> find_shard(const std::string& group) const;
   [[nodiscard]] bool is_connected(int id, int peer);
   [[nodiscard]] duration latency(int from, int to);

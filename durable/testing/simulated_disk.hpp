@@ -18,7 +18,7 @@ struct checkpoint {
   raft::snapshot_point point;
   std::uint32_t version = 1;  ///< the active processor version
   persistence::memory_keys keys;
-  std::uint64_t time_ms = 0;  ///< of a timed processor
+  persistence::memory_keys own_keys;  ///< sessions, the level and the time
 };
 using checkpoint_ptr = std::shared_ptr<const checkpoint>;
 

@@ -63,7 +63,7 @@ void simulated_driver::submit(driver_request request) {
       d.cluster_.group(to, d.member_.id())
           .propose(bytes, {.timeout = std::chrono::seconds{3}, .expected_term = {}}, done);
     } else {
-      d.member_.propose(bytes, std::nullopt, done);
+      d.member_.propose(bytes, raft::entry_type::data, std::nullopt, done);
     }
   });
 }

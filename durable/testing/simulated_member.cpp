@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "codec/session_codec.hpp"
 #include "codec/time_stamp.hpp"
+#include "durable/testing/simulated_actors.hpp"
 #include "durable/testing/simulated_cluster.hpp"
+#include "durable/testing/simulated_replica.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -12,6 +15,8 @@ namespace {
 // With the options in start(), these are the defaults of a real node.
 constexpr std::chrono::milliseconds tick_length{10};
 constexpr std::chrono::milliseconds clock_interval{1000};
+/// From the exit of a processor actor to the restart of its replica.
+constexpr std::chrono::milliseconds restart_pause{200};
 /// Few enough that short tests see snapshots, and enough that restarts replay entries.
 constexpr std::size_t checkpoint_entries_min = 32;
 
@@ -34,7 +39,12 @@ raft::unexpected<error> failed_with(const raft::refusal& refused) {
 
 simulated_member::simulated_member(simulated_cluster& cluster, int id, std::uint32_t shard,
                                    checkpoint_ptr initial)
-    : cluster_(cluster), id_(id), shard_(shard), disk_(std::move(initial)) {}
+    : cluster_(cluster), id_(id), shard_(shard), disk_(std::move(initial)) {
+  if (program().app || program().kind.make) return;
+  actors_ = std::make_unique<simulated_actors>(cluster, [this] { wake_after({}); });
+}
+
+simulated_member::~simulated_member() = default;
 
 const simulated_program& simulated_member::program() const {
   return cluster_.node(id_).program;
@@ -47,11 +57,12 @@ void simulated_member::start() {
   options.heartbeat_ticks = 10;
   options.quiesce_after_ticks = 50;
   options.seed = cluster_.events().random(random_stream::of_node(id_));
-  replica_ = std::make_shared<simulated_replica>(cluster_, id_, shard_, program(),
+  replica_ = std::make_shared<simulated_replica>(cluster_, id_, shard_, actors_.get(),
                                                  [this] { return cluster_time_ms(); });
   replica_->load(*disk_.state());
   core_.emplace(options, disk_.restore());
   clock_ = {};
+  session_clock_ = {};
   ticked_ = cluster_.events().now();
   clock_read_at_ = ticked_ - clock_interval;
   wake();
@@ -59,6 +70,7 @@ void simulated_member::start() {
 
 void simulated_member::kill() {
   driver_.reset();
+  if (actors_) actors_->kill();
   fail_proposals("the node failed");
   const auto lost = failed_with(error_code::unreachable, "the node failed");
   for (const auto& [id, waiting] : std::exchange(unconfirmed_reads_, {})) waiting.done(lost);
@@ -81,24 +93,44 @@ bool simulated_member::is_ready_leader() const {
   return !led_term().is_none() && replica_->applied().term == led_term();
 }
 
-void simulated_member::propose(const raft::bytes& data, std::optional<raft::term> expected_term,
-                               completion done) {
+checkpoint_ptr simulated_member::save() const {
+  return replica_->save();
+}
+
+void simulated_member::propose(const raft::bytes& data, raft::entry_type type,
+                               std::optional<raft::term> expected_term, completion done) {
   if (!advance()) return done(failed_with(error_code::unreachable, "the node is down"));
   std::string stamped(data.view());
+  const bool in_session = type == raft::entry_type::session;
+  if (in_session && program().app) {
+    return done(failed_with(error_code::invalid_argument, "an app does not support sessions"));
+  }
+  if (in_session) stamped = stamp_session(data).view();
   if (program().app) set_stamp(stamped, {cluster_time_ms(), cluster_.origin()});
   if (replica_->is_timed()) {
     const auto time_ms = cluster_time_ms();
     if (time_ms == 0) return done(failed_with(error_code::no_leader, "the time is not known yet"));
-    stamped = codec::encode_stamped({codec::stamped_kind::command, time_ms, data}).view();
+    const auto kind =
+        in_session ? codec::stamped_kind::session_command : codec::stamped_kind::command;
+    stamped = codec::encode_stamped({kind, time_ms, raft::bytes(std::move(stamped))}).view();
+    type = raft::entry_type::timed;
   }
   const auto entry = versioned_command(cluster_.active_version(), stamped);
-  const auto type = replica_->is_timed() ? raft::entry_type::timed : raft::entry_type::data;
   if (const auto placed = core_->propose({&entry, 1}, expected_term, type)) {
     proposals_.emplace(placed->first, proposal{placed->term, std::move(done)});
   } else {
     done(failed_with(placed.error()));
   }
   wake_after({});  // requests of the same millisecond share a batch
+}
+
+raft::bytes simulated_member::stamp_session(const raft::bytes& command) {
+  const auto wall = cluster_.now() + cluster_.node(id_).clock_offset;
+  const auto time_ms = session_clock_.stamp(
+      led_term(), static_cast<std::uint64_t>(cluster_.events().elapsed().count()),
+      static_cast<std::uint64_t>(wall.time_since_epoch().count()));
+  // A restored cluster has another origin, so its sessions cannot pass for those of the old one.
+  return codec::stamped(command, time_ms, cluster_.origin() / 4);
 }
 
 void simulated_member::query(raft::bytes request, const query_options& options, completion done) {
@@ -144,10 +176,22 @@ bool simulated_member::advance() {
 
 void simulated_member::wake() {
   if (!advance()) return;
+  if (actors_) run_actors();
   while (core_->has_output()) handle(core_->take_output());
   const auto until_tick =
       ticked_ + core_->ticks_until_due() * tick_length - cluster_.events().now();
-  wake_after(std::min(until_tick, step_driver()));
+  wake_after(std::min({until_tick, step_driver(), actors_ ? actors_->until_due() : until_tick}));
+}
+
+void simulated_member::run_actors() {
+  if (actors_->run()) {
+    cluster_.events().after(restart_pause, [this, exited = std::weak_ptr(replica_)] {
+      if (exited.expired()) return;
+      kill();
+      start();
+    });
+  }
+  handle({});  // the processor may have replied to a batch
 }
 
 void simulated_member::wake_after(duration delay) {
@@ -174,7 +218,7 @@ void simulated_member::handle(raft::output out) {
     core_->log_stable(out.write->sequence);
   }
   for (const auto& wanted : out.fetches) core_->fetched(wanted, disk_.read(wanted));
-  if (!out.committed.empty()) apply(out.committed);
+  apply(out.committed);
   for (const auto& wanted : out.snapshots) {
     core_->snapshot_ready(wanted.to, {disk_.state()->point, {}});
   }
@@ -200,12 +244,13 @@ void simulated_member::handle(raft::output out) {
 }
 
 void simulated_member::apply(const raft::entries& committed) {
-  const auto results = replica_->apply(committed);
-  core_->applied(committed.back()->index);
-  for (std::size_t i = 0; i < committed.size(); ++i) {
-    while (const auto found = proposals_.extract(committed[i]->index)) {
-      if (found.mapped().term == committed[i]->term) {
-        found.mapped().done(results[i]);
+  const auto applied = replica_->apply(committed, !led_term().is_none());
+  if (applied.empty()) return;
+  core_->applied(applied.back().index);
+  for (const auto& entry : applied) {
+    while (const auto found = proposals_.extract(entry.index)) {
+      if (found.mapped().term == entry.term) {
+        found.mapped().done(entry.outcome);
       } else {
         found.mapped().done(failed_with(error_code::no_leader, "the leader changed"));
       }

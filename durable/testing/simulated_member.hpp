@@ -12,17 +12,25 @@
 
 #include "durable/testing/simulated_disk.hpp"
 #include "durable/testing/simulated_driver.hpp"
-#include "durable/testing/simulated_replica.hpp"
 #include "groups/time/cluster_clock.hpp"
+#include "persistence/log_time.hpp"
 #include "raft/core.hpp"
+#include "troupe/group.hpp"
 
 namespace troupe::durable {
+
+class simulated_actors;
+class simulated_replica;
+struct simulated_program;
 
 class simulated_member {
  public:
   using duration = std::chrono::milliseconds;
 
   simulated_member(simulated_cluster& cluster, int id, std::uint32_t shard, checkpoint_ptr initial);
+  ~simulated_member();
+  simulated_member(const simulated_member&) = delete;
+  simulated_member& operator=(const simulated_member&) = delete;
 
   void start();
   void kill();
@@ -40,10 +48,12 @@ class simulated_member {
   [[nodiscard]] std::uint32_t shard() const { return shard_; }
   /// Null unless it is a ready leader of a shard.
   [[nodiscard]] const simulated_driver* active_driver() const { return driver_.get(); }
-  [[nodiscard]] checkpoint_ptr save() const { return replica_->save(); }
+  [[nodiscard]] checkpoint_ptr save() const;
 
   // Inputs. A node that is down ignores them, or fails the request with unreachable.
-  void propose(const raft::bytes& data, std::optional<raft::term> expected_term, completion done);
+  /// `type` is data or session.
+  void propose(const raft::bytes& data, raft::entry_type type,
+               std::optional<raft::term> expected_term, completion done);
   /// The caller watches the timeout.
   void query(raft::bytes request, const query_options& options, completion done);
   void receive(raft::message m, checkpoint_ptr snapshot);
@@ -66,6 +76,8 @@ class simulated_member {
   [[nodiscard]] const simulated_program& program() const;
   /// Gives the core the ticks that have passed. False if the node is down or paused.
   bool advance();
+  raft::bytes stamp_session(const raft::bytes& command);
+  void run_actors();
   void handle(raft::output out);
   void apply(const raft::entries& committed);
   void fail_proposals(const char* why);
@@ -83,12 +95,15 @@ class simulated_member {
   std::uint32_t shard_;
   simulated_disk disk_;
   std::uint64_t last_read_id_ = 0;
+  /// Null unless the processor is an actor. Callbacks may refer to its system after a crash.
+  std::unique_ptr<simulated_actors> actors_;
 
   // Lost in a crash.
   std::optional<raft::core> core_;
   std::shared_ptr<simulated_replica> replica_;
   std::shared_ptr<simulated_driver> driver_;
   groups::cluster_clock clock_;
+  persistence::leader_clock session_clock_;
   checkpoint_ptr received_;  ///< the state of the snapshot message that is being handled
   raft::log_index expiry_;   ///< the last that this leader has appended
   duration ticked_{};

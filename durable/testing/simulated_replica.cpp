@@ -1,30 +1,48 @@
 #include "durable/testing/simulated_replica.hpp"
 
+#include <algorithm>
 #include <cstring>
 #include <utility>
 
-#include "actors/apply_command.hpp"
+#include "codec/session_codec.hpp"
+#include "codec/time_stamp.hpp"
+#include "durable/testing/simulated_actors.hpp"
 #include "durable/testing/simulated_cluster.hpp"
-#include "persistence/apply_records.hpp"
+#include "groups/processing/query_pool.hpp"
 
 namespace troupe::durable {
 namespace {
 
-command command_in(const raft::entry& e) {
+actors::logged_command command_in(const raft::entry& e) {
   std::uint32_t version = 0;
   std::memcpy(&version, e.data.view().data(), sizeof version);
-  return {.index = e.index,
-          .term = e.term,
-          .data = raft::bytes(std::string(e.data.view().substr(sizeof version))),
-          .version = version,
-          .is_stamped = e.type == raft::entry_type::timed};
+  return {{.index = e.index,
+           .term = e.term,
+           .data = raft::bytes(std::string(e.data.view().substr(sizeof version))),
+           .version = version},
+          e.type};
 }
 
-result to_result(reply replied, raft::log_index index = {}, raft::term term = {}) {
+/// The command without the time and the session header.
+raft::bytes as_proposed(const actors::logged_command& entry) {
+  auto data = entry.data;
+  bool in_session = entry.type == raft::entry_type::session;
+  if (entry.type == raft::entry_type::timed) {
+    const auto stamped = codec::decode_stamped(data).value_or(codec::stamped_command{});
+    data = stamped.command;
+    in_session = stamped.kind == codec::stamped_kind::session_command;
+  }
+  return in_session ? codec::decode_session(data).value().command : data;
+}
+
+/// A reply that a session repeats has the index and term of the first one.
+result to_result(reply replied, const raft::entry& e) {
   if (!replied.success) {
     return raft::unexpected(error{replied.code, std::move(replied.error), {}, replied.reason});
   }
-  return response{raft::bytes(std::move(replied.data)), index, term};
+  const bool is_repeated = !replied.index.is_none();
+  return response{raft::bytes(std::move(replied.data)), is_repeated ? replied.index : e.index,
+                  is_repeated ? replied.term : e.term};
 }
 
 std::string handler_text(const actor_address& actor, const std::string& name) {
@@ -41,108 +59,127 @@ raft::bytes versioned_command(std::uint32_t version, std::string_view data) {
 }
 
 simulated_replica::simulated_replica(simulated_cluster& cluster, int node, std::uint32_t index,
-                                     const simulated_program& program,
+                                     simulated_actors* actors,
                                      std::function<std::uint64_t()> cluster_time_ms)
     : cluster_(cluster),
       node_(node),
       index_(index),
-      is_app_(program.app != nullptr),
-      program_version_(is_app_ ? program.app->version : 0),
-      processor_(program.make([this](const commit_summary& s) { summary_ = s; }, index)) {
-  if (auto* const hosted = dynamic_cast<shard*>(processor_.get())) {
+      is_app_(cluster.node(node).program.app != nullptr),
+      program_version_(is_app_ ? cluster.node(node).program.app->version : 0),
+      actors_(actors) {
+  if (actors_ != nullptr) return;
+  const auto& program = cluster.node(node).program;
+  auto made = is_app_ ? program.make_shard([this](const commit_summary& s) { summary_ = s; }, index)
+                      : program.kind.make(cluster.context_on(node, index));
+  if (!made) cluster.fail("`make` must return a new processor each time");
+  if (auto* const hosted = dynamic_cast<shard*>(made.get())) {
     hosted->set_query_clock(std::move(cluster_time_ms));
   }
+  object_ = std::make_shared<groups::served_processor>(std::move(made));
 }
 
 void simulated_replica::load(const checkpoint& from) {
-  state_ = std::make_unique<persistence::memory_state>();
+  state_ = std::make_shared<recording_state>(
+      from, std::bind_front(&simulated_replica::command_ran, this));
+  data_ = actors::monitored_state::open(
+      state_, std::make_shared<actors::apply_monitor>(cluster_.name(), raft::group_id{}),
+      std::make_shared<actors::apply_monitors>());
   applied_ = from.point;
   version_ = from.version;
-  if (!from.point.index.is_none()) {
-    const auto write = state_->begin();
-    for (const auto& [key, value] : from.keys) write->put(key, value);
-    if (from.time_ms != 0) persistence::put_time(write->own(), from.time_ms);
-    const auto stored = write->commit({from.point.index, from.point.term, {}});
-    if (!stored.ok()) cluster_.fail(stored.message());
+  role_ = {};
+  queued_.clear();
+  batch_.reset();
+  done_.reset();
+  if (actors_ != nullptr) {
+    actors_->spawn(cluster_.node(node_).program.kind, cluster_.context_on(node_, index_), data_);
+  } else {
+    hosted_.emplace(object_, data_).load();
   }
-  processor_->loaded(*state_->view());
   wake_polls();
 }
 
 checkpoint_ptr simulated_replica::save() const {
-  const auto time_ms = persistence::time_of(*state_->own_view());
+  const auto& stored = state_->stored();
   return std::make_shared<const checkpoint>(
-      checkpoint{applied_, version_, state_->keys(), time_ms});
+      checkpoint{stored.point(), version_, stored.keys(), stored.own_keys()});
 }
 
-std::optional<time_point> simulated_replica::next_due() const {
-  std::optional<time_point> due;
-  try {
-    calls_.find_due(*state_->view(), due);
-  } catch (const std::exception& e) {
-    cluster_.fail(std::string("next_due() threw an exception: ") + e.what());
+std::vector<simulated_replica::applied_entry> simulated_replica::apply(
+    const raft::entries& committed, bool is_leader) {
+  queued_.insert(queued_.end(), committed.begin(), committed.end());
+  std::vector<applied_entry> applied;
+  while (done_ || (!batch_ && !queued_.empty())) {
+    done_ ? finish_batch(*std::exchange(done_, std::nullopt), applied) : start_batch(is_leader);
   }
-  return due;
+  return applied;
 }
 
-std::vector<result> simulated_replica::apply(const raft::entries& committed) {
-  std::vector<result> results;
-  // Hooks need a summary for each entry.
-  const auto step = cluster_.hooks() != nullptr ? 1 : committed.size();
-  for (std::size_t first = 0; first < committed.size(); first += step) {
-    apply_batch(std::span(committed).subspan(first, step), results);
+void simulated_replica::start_batch(bool is_leader) {
+  auto& batch = batch_.emplace();
+  batch.data = data_;
+  batch.wants_next_due = is_leader;
+  for (const auto& e : queued_) {
+    if (is_command(e->type)) version_ = batch.commands.emplace_back(command_in(*e)).version;
+    batch.last = e->index;
+    batch.last_term = e->term;
+    if (cluster_.hooks() != nullptr) break;  // they need a summary for each entry
   }
-  return results;
+  if (actors_ != nullptr) {
+    actors_->apply(batch, [this](actors::apply_done done) { done_ = std::move(done); });
+  } else {
+    done_ = hosted_->apply(batch, [this](std::size_t /*count*/) { return !difference_.empty(); });
+  }
 }
 
-void simulated_replica::apply_batch(std::span<const raft::entry_ptr> committed,
-                                    std::vector<result>& results) {
-  std::optional<committed_entry> observed;
-  const auto write = state_->begin();
-  for (const auto& e : committed) {
-    if (!is_command(e->type)) {
-      results.emplace_back(response{});
-      continue;
-    }
-    const auto entry = command_in(*e);
-    version_ = entry.version;
-    const bool is_observed =
-        cluster_.hooks() != nullptr && !cluster_.comparison(index_).has_run(e->index);
-    written_rows rows;
-    recording_batch recorded(*write, is_observed ? &rows : nullptr);
-    auto replied = actors::apply_command(
-        entry, *write, [&](const command& c, state_batch&) { return calls_.apply(c, recorded); });
-    if (const auto held = write->read_status(); !held.ok()) {
-      cluster_.fail("node " + std::to_string(node_) + " cannot apply " + held.message());
-    }
-    const applier self{node_, program_version_};
-    const auto applied = [&](written_rows written) {
-      return committed_entry{index_, entry.data, replied.data, {}, std::move(written), e->index,
-                             self};
-    };
-    const auto difference =
-        cluster_.comparison(index_).compare(self, entry, replied, recorded.hash());
-    if (!difference.empty()) {
-      auto own = applied(recorded.rows());
-      commit(*write, *e);  // for the summary, which names the handlers
-      own.summary = summary_;
-      fail_as_diverged(difference, entry, own);
-    }
-    if (is_observed && replied.success && !rows.empty()) observed = applied(std::move(rows));
-    results.push_back(to_result(std::move(replied), e->index, e->term));
+const actors::logged_command& simulated_replica::command_at(raft::log_index index) const {
+  const auto& commands = batch_.value().commands;
+  const auto found = std::ranges::lower_bound(commands, index, {}, &command::index);
+  return commands.at(static_cast<std::size_t>(found - commands.begin()));
+}
+
+void simulated_replica::command_ran(raft::log_index index, const reply& replied,
+                                    const command_writes& writes) {
+  if (!difference_.empty()) return;
+  const auto& entry = command_at(index);
+  auto& comparison = cluster_.comparison(index_);
+  const bool is_observed = cluster_.hooks() != nullptr && !comparison.has_run(index);
+  const applier self{node_, program_version_};
+  difference_ = comparison.compare(self, entry, replied, writes.hash());
+  if (difference_.empty() && !(is_observed && replied.success)) return;
+  observed_ = committed_entry{index_, entry.data, replied.data, {}, writes.rows(), index, self};
+}
+
+void simulated_replica::finish_batch(actors::apply_done done, std::vector<applied_entry>& applied) {
+  const auto who = "node " + std::to_string(node_);
+  if (!done.status.ok()) cluster_.fail(who + " cannot apply " + done.status.message());
+  if (observed_) observed_->summary = summary_;
+  if (!difference_.empty()) fail_as_diverged();
+  const auto batch = std::exchange(batch_, std::nullopt).value();
+  const auto count = std::min(done.replies.size(), batch.commands.size());
+  const auto change = batch.change_at(count);
+  if (change.index.is_none() || done.applied != change.index || state_->applied() != change.index) {
+    cluster_.fail("the processor on " + who + " must apply at least one command, commit with " +
+                  "change_at() of their number, and reply with that index and a reply for each");
   }
-  commit(*write, *committed.back());
-  if (observed) {
-    observed->summary = summary_;
-    cluster_.hooks()->committed(*std::move(observed));
+  for (auto replied = done.replies.begin(); applied_.index < change.index; queued_.pop_front()) {
+    const auto& e = *queued_.front();
+    applied.push_back(
+        {e.index, e.term, is_command(e.type) ? to_result(std::move(*replied++), e) : response{}});
+    applied_.index = e.index;
+    applied_.term = e.term;
+  }
+  next_due_ = done.next_due;
+  if (auto entry = std::exchange(observed_, std::nullopt); entry && !entry->rows.empty()) {
+    cluster_.hooks()->committed(*std::move(entry));
   }
   wake_polls();
 }
 
-void simulated_replica::fail_as_diverged(const std::string& difference, const command& entry,
-                                         const committed_entry& own) const {
+void simulated_replica::fail_as_diverged() {
+  const auto& own = observed_.value();
+  const auto& entry = command_at(own.index);
   const auto first = cluster_.comparison(index_).first_applier(entry.index);
-  auto text = difference + ": " + describe(entry);
+  auto text = difference_ + ": " + describe(entry);
   if (first.program_version == program_version_) {
     text += " is not deterministic";
   } else {
@@ -155,19 +192,11 @@ void simulated_replica::fail_as_diverged(const std::string& difference, const co
   cluster_.fail_as_diverged(hooks == nullptr ? text : text + hooks->diverged(first, own));
 }
 
-void simulated_replica::commit(persistence::state_write& write, const raft::entry& last) {
-  const auto stored = write.commit({last.index, last.term, {}});
-  if (!stored.ok()) cluster_.fail(stored.message());
-  applied_.index = last.index;
-  applied_.term = last.term;
-  processor_->committed();
-}
-
-std::string simulated_replica::describe(const command& entry) const {
+std::string simulated_replica::describe(const actors::logged_command& entry) const {
   constexpr std::size_t bytes_shown = 80;
   constexpr std::size_t handlers_shown = 8;
   if (!is_app_) {
-    std::string text(entry.data.view().substr(0, bytes_shown));
+    std::string text(as_proposed(entry).view().substr(0, bytes_shown));
     for (char& c : text) c = c < ' ' || c > '~' ? '?' : c;
     return "the command \"" + text + '"';
   }
@@ -189,17 +218,20 @@ std::string simulated_replica::describe(const command& entry) const {
   return names.empty() ? "the shard" : names;
 }
 
-result simulated_replica::query(std::string_view request) const {
-  try {
-    return to_result(processor_->query(request, *state_->view()));
-  } catch (const std::exception& e) {
-    return to_result(reply::refused(std::string("the processor failed: ") + e.what()));
+void simulated_replica::query(raft::bytes request, completion done) const {
+  const error if_dropped{error_code::no_leader, "the processor exited before it replied", {}};
+  actors::waiting_query asked{std::move(request), actors::clock::time_point::max(),
+                              std::make_shared<actors::promise>(std::move(done), if_dropped)};
+  if (actors_ != nullptr) {
+    actors::send(actors_->processor(), actors::query_job{{std::move(asked)}, data_});
+  } else {
+    groups::answer_query(*object_->object, asked, *data_->view(), {}, &data_->monitor());
   }
 }
 
 void simulated_replica::serve(raft::bytes request, completion done) {
   if (!is_app_ || operation_of(request.view()) != operation::poll) {
-    return done(query(request.view()));
+    return query(std::move(request), std::move(done));
   }
   const auto decoded = decode_query(request.view());
   if (!decoded) return done(raft::unexpected(decoded.error()));
@@ -219,7 +251,8 @@ void simulated_replica::serve(raft::bytes request, completion done) {
 }
 
 bool simulated_replica::try_poll(const waiting_poll& poll, bool may_wait) const {
-  auto replied = query(poll.request.view());
+  result replied = response{};
+  query(poll.request, [&](result r) { replied = std::move(r); });  // a shard replies at once
   if (replied && may_wait) {
     const auto decoded = decode_reply<poll_reply>(replied->data.view());
     if (decoded && !has_update(poll.asked, *decoded)) return false;
@@ -248,15 +281,13 @@ void simulated_replica::fail_polls(const error& why) {
 }
 
 void simulated_replica::set_role(const raft::soft_state& role, bool is_ready) {
-  if (std::exchange(role_, role) != role) {
-    processor_->member_changed(
-        {processor_->group(), raft::node_id(node_), role.term, role.role == raft::role::leader});
-  }
-  if (std::exchange(is_leading_, is_ready) == is_ready) return;
-  if (is_ready) {
-    processor_->leader_started(role.term);
+  const bool is_leader = role.role == raft::role::leader;
+  if (is_leader != is_ready || std::exchange(role_, role) == role) return;
+  const member_state now{cluster_.name(), raft::node_id(node_), role.term, is_leader};
+  if (actors_ != nullptr) {
+    actors::send(actors_->processor(), actors::leadership{now});
   } else {
-    processor_->leader_stopped();
+    hosted_->role_changed(now);
   }
 }
 

@@ -1,32 +1,29 @@
-// simulated_replica: a processor with its state in memory, from a node's start to its crash.
-// Applies committed entries, serves queries and holds waiting polls. Independent of Raft and the
-// network.
+// simulated_replica: a processor with its state in memory, from a node's start to its crash. It
+// takes the place of the FSM caller: it passes committed entries, queries and roles to a node's own
+// hosts, compares what they apply with other replicas, and holds waiting polls. Independent of Raft
+// and the network.
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
-#include <span>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "actors/applying/processor_time.hpp"
-#include "durable/shard/shard.hpp"
-#include "durable/testing/simulated_disk.hpp"
+#include "durable/protocol.hpp"
+#include "durable/testing/recording_state.hpp"
+#include "durable/testing/simulation_hooks.hpp"
+#include "groups/processing/hosted_processor.hpp"
 #include "troupe/group.hpp"
 
 namespace troupe::durable {
 
+class simulated_actors;
 class simulated_cluster;
-struct committed_entry;
-
-/// What a node runs.
-struct simulated_program {
-  std::shared_ptr<const app_definition> app;  ///< null for a plain processor
-  std::function<std::shared_ptr<processor>(shard::listener, std::uint32_t index)> make;
-};
 
 /// The data of a simulated log entry. It carries the active version, for which real groups have
 /// control entries.
@@ -34,27 +31,35 @@ raft::bytes versioned_command(std::uint32_t version, std::string_view data);
 
 class simulated_replica : public std::enable_shared_from_this<simulated_replica> {
  public:
-  simulated_replica(simulated_cluster& cluster, int node, std::uint32_t index,
-                    const simulated_program& program,
-                    std::function<std::uint64_t()> cluster_time_ms);
+  struct applied_entry {
+    raft::log_index index;
+    raft::term term;
+    result outcome;
+  };
 
-  /// Replaces the state.
+  /// `actors` is null unless the processor is an actor.
+  simulated_replica(simulated_cluster& cluster, int node, std::uint32_t index,
+                    simulated_actors* actors, std::function<std::uint64_t()> cluster_time_ms);
+
+  /// Replaces the state, and drops the entries that are not applied yet.
   void load(const checkpoint& from);
   [[nodiscard]] checkpoint_ptr save() const;
-  /// Returns one result for each entry. They form one batch, unless the cluster has hooks.
-  std::vector<result> apply(const raft::entries& committed);
-  [[nodiscard]] result query(std::string_view request) const;
-  /// Like query(), but a poll waits for an update. `done` must not call this replica.
+  /// Returns the entries that have been applied since the last call. An object applies `committed`
+  /// at once, and an actor when it runs. They form one batch, unless the cluster has hooks.
+  std::vector<applied_entry> apply(const raft::entries& committed, bool is_leader);
+  /// A poll waits for an update. `done` must not call this replica.
   void serve(raft::bytes request, completion done);
   void fail_polls(const error& why);
-  /// Calls the processor's leadership hooks. `is_ready`: it has applied an entry of its term.
+  /// `is_ready`: it leads, and has applied an entry of its term.
   void set_role(const raft::soft_state& role, bool is_ready);
 
   [[nodiscard]] const raft::snapshot_point& applied() const { return applied_; }
-  [[nodiscard]] bool is_timed() const { return calls_.is_timed(); }
-  /// Only if is_timed().
-  [[nodiscard]] std::optional<time_point> next_due() const;
-  [[nodiscard]] std::size_t rows() const { return state_->keys().size(); }
+  [[nodiscard]] bool is_timed() const {
+    return data_->time_use() != actors::monitored_state::timing::none;
+  }
+  /// Of a ready leader, as of the last batch.
+  [[nodiscard]] std::optional<time_point> next_due() const { return next_due_; }
+  [[nodiscard]] std::size_t rows() const { return state_->stored().keys().size(); }
   /// Of an app, as of the last commit.
   [[nodiscard]] const shard_status& status() const { return summary_.status; }
 
@@ -66,11 +71,13 @@ class simulated_replica : public std::enable_shared_from_this<simulated_replica>
   };
   using polls = std::map<std::uint64_t, waiting_poll>;
 
-  void apply_batch(std::span<const raft::entry_ptr> committed, std::vector<result>& results);
-  void commit(persistence::state_write& write, const raft::entry& last);
-  [[noreturn]] void fail_as_diverged(const std::string& difference, const command& entry,
-                                     const committed_entry& own) const;
-  [[nodiscard]] std::string describe(const command& entry) const;
+  void start_batch(bool is_leader);
+  void command_ran(raft::log_index index, const reply& replied, const command_writes& writes);
+  void finish_batch(actors::apply_done done, std::vector<applied_entry>& applied);
+  [[noreturn]] void fail_as_diverged();
+  [[nodiscard]] const actors::logged_command& command_at(raft::log_index index) const;
+  [[nodiscard]] std::string describe(const actors::logged_command& entry) const;
+  void query(raft::bytes request, completion done) const;
   /// Responds unless the poll may wait longer, and returns whether it did.
   bool try_poll(const waiting_poll& poll, bool may_wait) const;
   void wake_polls();
@@ -81,13 +88,22 @@ class simulated_replica : public std::enable_shared_from_this<simulated_replica>
   bool is_app_;
   std::uint32_t program_version_;
   commit_summary summary_;
-  std::shared_ptr<processor> processor_;
-  actors::processor_time calls_{*processor_};
-  std::unique_ptr<persistence::memory_state> state_;
+  simulated_actors* actors_;
+  std::shared_ptr<groups::served_processor> object_;  ///< null if the processor is an actor
+  std::optional<groups::hosted_processor> hosted_;    ///< of `object_`
+  std::shared_ptr<recording_state> state_;
+  std::shared_ptr<actors::monitored_state> data_;  ///< `state_` as the processor gets it
   raft::snapshot_point applied_;
   std::uint32_t version_ = 1;
-  raft::soft_state role_;
-  bool is_leading_ = false;
+  std::optional<time_point> next_due_;
+  raft::soft_state role_;  ///< the last that the processor has been given
+
+  std::deque<raft::entry_ptr> queued_;        ///< committed, and not known to be applied
+  std::optional<actors::apply_batch> batch_;  ///< the first of them, while the processor has them
+  std::optional<actors::apply_done> done_;    ///< its reply
+  std::string difference_;                    ///< from another replica, which ends the batch
+  std::optional<committed_entry> observed_;   ///< the entry that differs, or one for the hooks
+
   std::map<actor_address, polls> polls_;
   std::uint64_t last_poll_id_ = 0;
 };

@@ -37,7 +37,7 @@ class upgraded_shard final : public durable::shard {
 
   reply apply(const command& entry, state_batch& batch) override {
     if (entry.version >= oldest_version_) return shard::apply(entry, batch);
-    const auto old = previous_.make({}, index_);
+    const auto old = previous_.make_shard({}, index_);
     old->loaded(batch);
     auto replied = old->apply(entry, batch);
     if (replied.success) loaded(batch);  // the rows have changed behind this shard's caches
@@ -55,7 +55,7 @@ durable::simulated_program program_after(const durable::simulated_program& previ
                                          const simulation_options& options) {
   auto program = program_of(next, options);
   if (options.make_shard) return program;
-  program.make = [next, previous](durable::shard::listener on_commit, std::uint32_t index) {
+  program.make_shard = [next, previous](durable::shard::listener on_commit, std::uint32_t index) {
     return std::make_shared<upgraded_shard>(next, std::move(on_commit), index, previous);
   };
   return program;
@@ -89,11 +89,8 @@ simulation::simulation(std::function<std::shared_ptr<processor>()> make,
       options_(options) {
   const auto sample = make ? make() : nullptr;
   if (!sample || sample == make()) fail("`make` must return a new processor each time");
-  if (options.replicas != 0) fail("a plain processor is on every node; leave `replicas` at 0");
-  create_cluster(sample->group(),
-                 {nullptr, [make = std::move(make)](const auto& /*on_commit*/, auto /*index*/) {
-                    return make();
-                  }});
+  create_group({{}, [make = std::move(make)](const group_context&) { return make(); }},
+               sample->group());
   start_all();
 }
 
@@ -107,13 +104,12 @@ simulation::simulation(const kind_definition& kind, const std::string& group,
       options_(options) {
   if (codec::kind_named_by(group).empty()) fail("'" + group + "' is not KIND:KEY");
   if (codec::kind_named_by(group) != kind.name) fail("'" + group + "' is not of kind " + kind.name);
-  const auto make = [this, factory = kind.make, group] {
-    return factory({{group, raft::group_id{1}}, shard_group(0)});
-  };
-  create_cluster(group,
-                 {nullptr, [make](const auto& /*on_commit*/, auto /*index*/) { return make(); }});
-  const auto sample = kind.make ? make() : nullptr;
-  if (!sample || sample == make()) fail("`make` must return a new processor each time");
+  create_group(kind, group);
+  if (kind.make || !kind.describe) {
+    const auto make = [&] { return kind.make({{group, raft::group_id{1}}, shard_group(0)}); };
+    const auto sample = kind.make ? make() : nullptr;
+    if (!sample || sample == make()) fail("`make` must return a new processor each time");
+  }
   start_all();
 }
 
@@ -127,6 +123,13 @@ void simulation::create_cluster(const std::string& name,
       durable::lay_out_shards(program.app ? program.app->shard_count : 1, zones, options_.replicas);
   if (!layout) fail(layout.error().message);
   cluster_ = std::make_shared<durable::simulated_cluster>(name, program, *layout, options_);
+}
+
+void simulation::create_group(const kind_definition& defined, const std::string& group) {
+  if (options_.replicas != 0 && codec::kind_named_by(group).empty()) {
+    fail("a group without a kind is on every node; leave `replicas` at 0");
+  }
+  create_cluster(group, {.kind = defined});
 }
 
 void simulation::start_all() {
