@@ -7,6 +7,8 @@
 #endif
 #include <troupe/testing.hpp>
 
+#include "tickets.hpp"
+
 #ifndef PROGRAM
 #define PROGRAM "./ticket_office"
 #endif
@@ -76,5 +78,19 @@ TEST_CASE("a new clerk replaces a paused one, whose term is fenced") {
   const auto stale = submit(cluster, "desk", "0", old_term);
   REQUIRE_FALSE(stale);
   CHECK(stale.error().code == troupe::error_code::term_mismatch);
+}
+
+TEST_CASE("a session issues tickets in order under random faults, in virtual time") {
+  troupe::testing::simulation cluster("tickets", make_tickets, {.seed = GENERATE(1, 2, 3)});
+  const auto session = cluster.await(troupe::session::open(cluster.group())).value();
+  std::vector<std::future<troupe::result>> issued;
+  for (const char* customer : {"Ada", "Grace", "Edsger"}) {
+    issued.push_back(session.propose(customer, {.timeout = 5min}));
+    cluster.random_faults(10s);
+  }
+  cluster.heal();
+  for (int number = 1; auto& ticket : issued) {
+    CHECK(cluster.await(std::move(ticket)).value().data.view() == std::to_string(number++));
+  }
 }
 // NOLINTEND(bugprone-chained-comparison)

@@ -27,9 +27,10 @@ class tickets : public troupe::processor {
 
 using tickets_actor = troupe::processor_actor<>;
 
+inline auto make_tickets(tickets_actor::pointer self, const troupe::replica& replica) {
+  return replica.behavior(self, std::make_shared<tickets>());
+}
+
 inline troupe::error add_tickets(troupe::node& node, const std::string& name) {
-  const auto make = [](tickets_actor::pointer self, const troupe::replica& replica) {
-    return replica.behavior(self, std::make_shared<tickets>());
-  };
-  return troupe::add_actor<tickets_actor>(node, name, make);
+  return troupe::add_actor<tickets_actor>(node, name, make_tickets);
 }

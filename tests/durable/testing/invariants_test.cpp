@@ -95,7 +95,7 @@ struct ignores_in_calls : shard {
     if (auto* call = std::get_if<call_command>(&sent.command)) call->*Field = {};
     auto bytes = encode(sent.command);
     set_stamp(bytes, sent.stamp);
-    return shard::apply({entry.index, entry.term, raft::bytes(bytes), false, entry.version}, batch);
+    return shard::apply({entry.index, entry.term, raft::bytes(bytes), entry.version}, batch);
   }
 };
 
@@ -149,7 +149,7 @@ struct changes_batches : shard {
     Change(*received, entry);
     auto bytes = encode(sent.command);
     set_stamp(bytes, sent.stamp);
-    shard::apply({entry.index, entry.term, raft::bytes(bytes), false, entry.version}, batch);
+    shard::apply({entry.index, entry.term, raft::bytes(bytes), entry.version}, batch);
     return reply::ok(encode_reply(receive_reply{last}));
   }
 };
