@@ -5,6 +5,7 @@
 
 #include <functional>
 
+#include "actors/logged_command.hpp"
 #include "persistence/group_state.hpp"
 #include "troupe/processor.hpp"
 
@@ -16,7 +17,7 @@ using command_applier = std::function<reply(const command&, persistence::state_b
 /// node: std::bad_alloc, and std::system_error for want of memory or descriptors. Then the whole
 /// batch can no longer be committed: commit() answers `lacking`, and the commands come again.
 /// incompatible_program (apply_hold.hpp) does the same with `held`.
-reply apply_command(const command& c, persistence::state_write& write,
+reply apply_command(const logged_command& c, persistence::state_write& write,
                     const command_applier& apply);
 
 }  // namespace troupe::actors

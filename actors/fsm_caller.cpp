@@ -475,6 +475,7 @@ fsm_caller_actor::behavior_type make_caller(self_pointer self, fsm_caller_option
   initial.gate.emplace(initial.data);
   initial.applied = initial.options.data->applied();
   if (const auto held = initial.options.hold->now()) initial.one_by_one_to = held->index;
+  self->attach_functor([data = initial.data] { data->note_stop(); });
   self->link_to(initial.options.processor);
   // A link does not pass on a normal exit.
   self->monitor(initial.options.processor);

@@ -7,6 +7,7 @@
 #include <caf/scheduler/abstract_coordinator.hpp>
 #include <caf/thread_hook.hpp>
 #include <deque>
+#include <limits>
 #include <mutex>
 #include <thread>
 #include <vector>
@@ -57,7 +58,9 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
       : abstract_coordinator(system),
         io_(io),
         threads_(threads),
-        processors_(threads, [this](caf::resumable* actor) { return run_processor(*actor); }) {}
+        processors_(threads, [this](caf::resumable* actor) { return run_processor(*actor); }),
+        blocking_(std::numeric_limits<std::size_t>::max(),
+                  [this](caf::resumable* actor) { return run_processor(*actor); }) {}
 
   void start() override {
     timer_ = std::thread([this] {
@@ -79,6 +82,7 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
     }
     for (auto* actor : left) cleanup_and_release(actor);
     for (auto* actor : processors_.stop()) cleanup_and_release(actor);
+    for (auto* actor : blocking_.stop()) cleanup_and_release(actor);
     clock_.cancel_dispatch_loop();
     timer_.join();
   }
@@ -87,6 +91,9 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
     // CAF gives a woken actor to its sender's scheduler. Others must not hold up these threads.
     if (auto& home = home_of(*actor); &home != &system()) return home.scheduler().enqueue(actor);
     if (is_processor(*actor)) {
+      if (static_cast<caf::scheduled_actor*>(actor)->getf(may_block_flag)) {
+        return blocking_.add(actor);
+      }
       return is_serving() ? woken_processors.push_back(actor) : processors_.add(actor);
     }
     bool one_more = false;
@@ -210,11 +217,16 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
   }
 
   caf::resumable::resume_result take_turn(caf::resumable& actor) {
+    if (actor.subtype() == caf::resumable::scheduled_actor) {
+      const auto& running = static_cast<caf::scheduled_actor&>(actor);
+      if (running.getf(is_user_actor_flag)) running_user_actor = &running;
+    }
     const auto end = std::chrono::steady_clock::now() + turn_time_max;
     for (std::size_t handled = messages_at_once;; handled += messages_at_once) {
       const auto then = actor.resume(&unit_, messages_at_once);
       if (then != caf::resumable::resume_later || handled >= max_throughput_ ||
           std::chrono::steady_clock::now() >= end) {
+        running_user_actor = nullptr;
         return then;
       }
     }
@@ -229,11 +241,16 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
   bool run_processor(caf::resumable& actor) {
     this_thread_role().owner = &io_;
     const auto& running = static_cast<caf::scheduled_actor&>(actor);
-    if (running.getf(is_user_actor_flag)) running_user_actor = &running;
-    const auto then = take_turn(actor);
-    running_user_actor = nullptr;
-    if (then == caf::resumable::resume_later) return true;
-    caf::intrusive_ptr_release(&actor);
+    const auto place = [&] {
+      return std::pair(running.getf(is_processor_flag), running.getf(may_block_flag));
+    };
+    const auto before = place();
+    if (take_turn(actor) != caf::resumable::resume_later) {
+      caf::intrusive_ptr_release(&actor);
+      return false;
+    }
+    if (place() == before) return true;
+    enqueue(&actor);
     return false;
   }
 
@@ -266,6 +283,7 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
   caf::detail::thread_safe_actor_clock clock_;
   std::thread timer_;
   processor_threads processors_;
+  processor_threads blocking_;  ///< a thread for each turn in progress
 
   std::mutex guard_;
   std::deque<caf::resumable*> ready_;  ///< each holds a reference
@@ -284,6 +302,14 @@ spawns_as::spawns_as(actor_kind kind) : before_(std::exchange(spawned_kind, kind
 
 spawns_as::~spawns_as() {
   spawned_kind = before_;
+}
+
+void move_to_blocking_threads(caf::scheduled_actor& self) {
+  self.setf(may_block_flag);
+}
+
+void move_to_io_threads(caf::scheduled_actor& self) {
+  self.unsetf(is_processor_flag);
 }
 
 serves_woken::serves_woken() {

@@ -15,6 +15,7 @@
 
 namespace caf {
 class actor_system_config;
+class scheduled_actor;
 }  // namespace caf
 
 namespace troupe::actors {
@@ -53,6 +54,12 @@ class spawns_as {
  private:
   std::optional<actor_kind> before_;
 };
+
+/// For a `user_processor` to call in its own turn, as it learns its processor's options only then.
+/// From its next turn on it runs on a thread that no other actor waits for, or on the I/O threads.
+/// The actors that it spawns stay on the threads for processors.
+void move_to_blocking_threads(caf::scheduled_actor& self);
+void move_to_io_threads(caf::scheduled_actor& self);
 
 /// Lives within a handler of an io_context. Actors that are woken meanwhile, and would have run
 /// from a handler of their own, run at its end: a pass through the io_context and its sockets less.

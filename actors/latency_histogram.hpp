@@ -8,20 +8,14 @@
 #include <chrono>
 #include <cstdint>
 
+#include "troupe/status.hpp"
+
 namespace troupe::actors {
 
 using namespace std::chrono_literals;
 
 /// What a histogram held when it was read.
-struct latencies {
-  /// Upper bounds, inclusive; one bucket more is for what took longer.
-  static constexpr std::array<std::chrono::microseconds, 17> bounds{
-      20us, 50us, 100us, 200us, 500us, 1ms, 2ms, 5ms, 10ms,
-      20ms, 50ms, 100ms, 200ms, 500ms, 1s,  2s,  5s};
-
-  std::array<std::uint64_t, bounds.size() + 1> counts{};
-  std::chrono::nanoseconds sum{};
-};
+using latencies = stage_latencies::histogram;
 
 class latency_histogram {
  public:

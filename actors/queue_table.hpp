@@ -8,13 +8,11 @@
 #include <mutex>
 #include <vector>
 
+#include "troupe/status.hpp"
+
 namespace troupe::actors {
 
-struct queue_fill {
-  const char* queue = "";  ///< its kind; ends in _bytes if it counts bytes
-  std::uint64_t used = 0;
-  std::uint64_t limit = 0;
-};
+using queue_fill = group_status::queue_fill;
 
 /// Kept up to date by the queue's owner.
 using queue_length = std::shared_ptr<std::atomic<std::size_t>>;

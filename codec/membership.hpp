@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "codec/decode_error.hpp"
-#include "raft/configuration_change.hpp"
+#include "raft/configuration.hpp"
 #include "raft/expected.hpp"
 #include "raft/types.hpp"
 

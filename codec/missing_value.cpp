@@ -1,16 +1,15 @@
-#include "codec/missing_value.hpp"
+// What reading the value of a failed result throws.
 
 #include <memory>
 #include <string>
-#include <utility>
 #include <variant>
 
+#include "codec/applied_level.hpp"
+#include "codec/feature.hpp"
 #include "troupe/error.hpp"
 
 namespace troupe {
 namespace {
-
-thread_local bool are_missing_values_unnamed = false;
 
 class missing_value : public std::bad_variant_access {
  public:
@@ -25,15 +24,12 @@ class missing_value : public std::bad_variant_access {
 
 }  // namespace
 
+/// What a command throws may be stored, so its text must be the same on the replicas of an earlier
+/// release, which does not name the error.
 void report_missing_value(const error& why) {
-  if (!are_missing_values_unnamed) throw missing_value(why);
-}
-
-codec::unnamed_missing_values::unnamed_missing_values(bool activates)
-    : before_(std::exchange(are_missing_values_unnamed, activates)) {}
-
-codec::unnamed_missing_values::~unnamed_missing_values() {
-  are_missing_values_unnamed = before_;
+  if (codec::supports(codec::applied_level(), codec::feature::named_missing_values)) {
+    throw missing_value(why);
+  }
 }
 
 }  // namespace troupe

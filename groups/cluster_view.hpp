@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "codec/membership.hpp"
-#include "groups/group_problem.hpp"
 #include "troupe/group.hpp"
 #include "troupe/status.hpp"
 

@@ -13,7 +13,6 @@
 #include "cluster/planning/replica_keeper.hpp"
 #include "cluster/planning/shard_readiness.hpp"
 #include "codec/group_name.hpp"
-#include "groups/gated_processor.hpp"
 #include "groups/processing/processor_host.hpp"
 #include "groups/replicas/control.hpp"
 #include "groups/replicas/problems.hpp"
@@ -42,16 +41,6 @@ auto answer_once(std::function<void(Answer)> done, Answer if_dropped) {
       .callback([](Answer& kept, Answer given) { kept = std::move(given); });
 }
 
-/// Without the group's name and ID.
-groups::group_spec spec_of(std::shared_ptr<processor> p,
-                           const std::shared_ptr<groups::query_pool>& queries) {
-  groups::group_spec spec;
-  spec.followers_may_lag = p->followers_may_lag();
-  spec.followers_may_apply_late = p->followers_may_apply_late();
-  spec.make_processor = groups::host_maker(std::move(p), queries);
-  return spec;
-}
-
 error no_such_group(const std::string& group) {
   return {error_code::unknown_group, "No corresponding Raft Group found : " + group, {}};
 }
@@ -72,11 +61,11 @@ groups::removal_parts removal_parts_of(const node::internals& node) {
 }
 
 error start_directory(node::internals& node) {
-  node.upkeep = std::make_shared<groups::directory_keeper>(node, node.backend, node.others,
-                                                           [stored = std::weak_ptr(node.stored)] {
-                                                             const auto alive = stored.lock();
-                                                             return !alive || alive->is_adding();
-                                                           });
+  node.upkeep =
+      std::make_shared<groups::directory_keeper>(node, [stored = std::weak_ptr(node.stored)] {
+        const auto alive = stored.lock();
+        return !alive || alive->is_adding();
+      });
   groups::serve_levels(node);
   node.upkeep->start(node.system());
   return node.add(
@@ -195,41 +184,6 @@ raft::expected<std::unique_ptr<node>, start_failure> node::internals::open(
   return opened;
 }
 
-error node::add(std::shared_ptr<processor> p, bool needed) {
-  const auto name = p->group();
-  if (name == codec::directory_group_name) {
-    return {error_code::invalid_argument, "group name '" + name + "' is reserved", {}};
-  }
-  if (!needed && !groups::is_used_by_program(*internals_, name)) {
-    const std::lock_guard lock(internals_->calls_guard);
-    internals_->dispensable.insert(name);
-  }
-  if (auto* const gated = dynamic_cast<groups::gated_processor*>(p.get())) {
-    if (auto added = gated->add_with_gate(*this)) return *std::move(added);
-  }
-  auto spec = spec_of(std::move(p), internals_->queries);
-  spec.name = name;
-  spec.id = codec::group_id_of(name);
-  return internals_->add(std::move(spec));
-}
-
-error node::add_kind(const std::string& kind, processor_factory make) {
-  if (!make) return add(kind_definition{kind});
-  return add(kind_definition{
-      kind, [make = std::move(make)](const group_context& made) { return make(made.name); }});
-}
-
-error node::add(kind_definition added) {
-  if (added.make) {
-    added.describe = [make = std::move(added.make), queries = internals_->queries](
-                         const group_context& group, groups::group_spec& spec) {
-      if (auto made = make(group)) spec = spec_of(std::move(made), queries);
-    };
-  }
-  if (added.describe) return internals_->add_kind(std::move(added));
-  return {error_code::invalid_argument, "kind '" + added.name + "' has no factory", {}};
-}
-
 void node::finish_adding() {
   internals_->stored->finish_adding();
 }
@@ -253,28 +207,6 @@ void node::ask_catalog(const codec::catalog_request& request, std::chrono::milli
                               if (why.code == error_code::ok) return done(response{});
                               done(raft::unexpected(std::move(why)));
                             });
-}
-
-error node::versions(const std::string& group, std::uint32_t lowest, std::uint32_t highest) {
-  const auto wrong = [&group](const std::string& why) {
-    return error{error_code::invalid_argument, "versions of group '" + group + "': " + why, {}};
-  };
-  if (lowest == 0 || highest < lowest) {
-    return wrong(std::to_string(lowest) + " to " + std::to_string(highest) +
-                 " is not a range of versions; they start at 1");
-  }
-  const bool has_stand_in = internals_->monitors->declared(codec::group_id_of(group)).highest == 0;
-  if (internals_->groups->find(group) && !has_stand_in) {
-    return wrong("declare them before the group is added");
-  }
-  if (const auto app = internals_->apps->find(group); app && app->is_kind()) {
-    return wrong("declare them before the kind is added");
-  }
-  if (const auto kind = codec::kind_named_by(group); !kind.empty()) {
-    return wrong("declare them for all of '" + std::string(kind) + "'");
-  }
-  internals_->monitors->declare(codec::group_id_of(group), {lowest, highest});
-  return {};
 }
 
 troupe::group node::group(const std::string& name) {
@@ -304,13 +236,8 @@ void node::status_of(const std::string& group, std::function<void(node_status)> 
 void node::transfer(const std::string& group, const std::string& peer,
                     std::function<void(error)> done) {
   internals_->backend->transfer(
-      group, peer, std::chrono::seconds(5), true,
+      group, peer, std::chrono::seconds(5),
       [done = std::move(done)](const result& r) { done(r ? error{} : r.error()); });
-}
-
-void node::change_members(const std::string& group, codec::membership_request wanted,
-                          std::function<void(error)> done) {
-  internals_->upkeep->change_members(group, std::move(wanted), std::move(done));
 }
 
 void node::snapshot(const std::string& group, std::function<void(error)> done) {

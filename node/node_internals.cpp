@@ -26,7 +26,6 @@
 #include "cluster/planning/node_reports.hpp"
 #include "cluster/planning/planner_actor.hpp"
 #include "cluster/planning/replica_keeper.hpp"
-#include "cluster/planning/standby.hpp"
 #include "cluster/planning/worker_app_rules.hpp"
 #include "groups/address.hpp"
 #include "groups/processing/processor_host.hpp"
@@ -141,7 +140,7 @@ std::optional<start_failure> node::internals::start() {
   monitors = std::make_shared<actors::apply_monitors>(options.data_directory + "/faults",
                                                       actors::identity_of_this_process());
   actors::report_processor_crashes();
-  reports = groups::serve_replica_watch(*others, *this, directory_->birth() + incarnation);
+  reports = groups::serve_replica_watch(*others, directory_->birth() + incarnation);
 
   actors::register_messages(config_);
   groups::register_messages(config_);
@@ -173,7 +172,6 @@ std::optional<start_failure> node::internals::start() {
   changer->start(*system_, replicas);
   start_disk_keeper();
   groups::start_planner(planner_, *system_, *this, others);
-  groups::start_standby(standby_, *system_, *this, others);
   return std::nullopt;
 }
 
@@ -293,7 +291,8 @@ void node::internals::start_io() {
 }
 
 void node::internals::start_content_checker() {
-  checker_ = std::make_shared<groups::content_checker>(*system_, *this);
+  checker_ = std::make_shared<groups::content_checker>(
+      *system_, *this, std::bind_front(&groups::local_backend::control, backend));
   monitors->on_comparison([this](raft::group_id group) { checker_->reached(group); });
   others->serve(std::string(groups::hash_question),
                 [this](const raft::bytes& request, completion done) {
@@ -361,8 +360,11 @@ void node::internals::start_stand_in(const std::string& name) {
   actors::log_info(
       "group {}: other nodes use it; storing its log until this program has its processor", name);
   monitors->declare(id, {0, 0});
-  add_to_registry({name, id, groups::host_maker(std::make_shared<absent_processor>(name), queries),
-                   false, true},
+  const auto absent = std::make_shared<absent_processor>(name);
+  add_to_registry({.name = name,
+                   .id = id,
+                   .make_processor = groups::host_maker(absent, queries),
+                   .is_stand_in = true},
                   std::move(turn));
 }
 
@@ -467,7 +469,6 @@ void node::internals::stop() {
   if (backend) backend->stop();
   if (checker_) checker_->stop();
   planner_.stop_and_wait();
-  standby_.stop_and_wait();
   replica_waker_.stop();
   watchers.stop();
   disk.stop();

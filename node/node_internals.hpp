@@ -55,13 +55,15 @@ class node::internals : public groups::cluster_parts,
 
   /// Empty on success.
   [[nodiscard]] std::optional<start_failure> start();
+  enum class adds : std::uint8_t { one_group, kind };
+  /// Every public function that adds a processor ends here. Errors: invalid_argument,
+  /// duplicate_group, shutting_down.
+  error add(kind_definition defined, adds what);
   /// On an I/O thread it returns before the replica has started. Requests wait for the replica.
   error add(groups::group_spec spec);
   /// Registers an app. The directory then decides which of its shards this node holds. Errors:
   /// invalid_argument, duplicate_group.
   error add_app(groups::app_spec app);
-  /// The same for a kind, which must have `describe`.
-  error add_kind(kind_definition added);
   /// From now on the node runs the worker apps of the directory. Call it once, after the program
   /// has added its own groups and apps.
   void host_worker_apps(std::function<groups::app_spec(const placement::app_record&)> make);
@@ -160,7 +162,6 @@ class node::internals : public groups::cluster_parts,
   std::vector<std::thread> io_threads_;
   groups::replica_waker replica_waker_;
   actors::loop_actor planner_{"planner", actors::loop_actor::runs::detached};
-  actors::loop_actor standby_{"standby", actors::loop_actor::runs::on_io_threads};
 
   std::mutex adding_;  ///< keeps a stand-in from being added ahead of the real processor
   std::mutex updating_apps_;

@@ -6,7 +6,6 @@
 #include <iterator>
 #include <optional>
 
-#include "actors/kind_counts.hpp"
 #include "actors/logging.hpp"
 #include "cluster/directory/app_table.hpp"
 #include "cluster/planning/replica_keeper.hpp"
@@ -90,34 +89,6 @@ error node::internals::add_app(groups::app_spec app) {
   replicas->app_added();
   if (const auto to = keeper->get()) actors::send(*to, groups::groups_added{});
   return {};
-}
-
-error node::internals::add_kind(kind_definition added) {
-  const auto& kind = added.name;
-  if (!codec::is_valid_kind(kind)) {
-    return {error_code::invalid_argument,
-            "'" + kind + "' is not a valid name for a kind: use a letter, then letters, digits, " +
-                "'_' or '-', at most 64 bytes, and not 'cluster'",
-            {}};
-  }
-  groups::app_spec app;
-  app.name = kind;
-  app.shard_count = 0;
-  const auto versions = monitors->declared(codec::group_id_of(kind));
-  app.versions = {versions.lowest, versions.highest};
-  // The backend leads back to the apps, so they must not own it.
-  app.make_group = [describe = std::move(added.describe),
-                    requests = std::weak_ptr(backend)](const group_identity& made) {
-    groups::group_spec spec;
-    describe({made, troupe::group(made.exact_name(), requests.lock())}, spec);
-    return spec;
-  };
-  app.erased = std::move(added.erased);
-  actors::start_counting_kind(kind);
-  for (const auto& [id, record] : log->replicas()) {
-    if (record->app == kind && record->is_live()) app.stored_at_start.insert(id);
-  }
-  return add_app(std::move(app));
 }
 
 void node::internals::host_worker_apps(groups::app_table::worker_app_maker make) {

@@ -3,6 +3,7 @@
 #include <array>
 #include <utility>
 
+#include "codec/applied_level.hpp"
 #include "codec/checksum.hpp"
 #include "codec/feature.hpp"
 #include "processors/configuration/account_history.hpp"
@@ -122,10 +123,11 @@ reply accounts::apply(const command& entry, persistence::state_batch& batch) {
   payload_reader head(entry.data.view(), configuration_format, payload_kind::command);
   const auto verb = head.text("verb");
   if (verb.starts_with(auth::token_verb_prefix)) {
-    if (codec::supports(entry.level, codec::feature::tokens)) return change_token(entry, batch);
+    if (codec::supports(codec::applied_level(), codec::feature::tokens))
+      return change_token(entry, batch);
     return reply::refused(auth::refusal_below_level(verb));
   }
-  const bool has_history = codec::supports(entry.level, codec::feature::account_history);
+  const bool has_history = codec::supports(codec::applied_level(), codec::feature::account_history);
   if (verb.starts_with(auth::import_verb_prefix)) {
     if (has_history) return auth::apply_import_marks(entry.data.view(), batch);
     return reply::refused(auth::refusal_below_level(verb));
@@ -145,10 +147,11 @@ reply accounts::apply(const command& entry, persistence::state_batch& batch) {
 }
 
 reply accounts::change_account(const command& entry, persistence::state_batch& batch) {
-  if (codec::supports(entry.level, codec::feature::narrow_permissions)) {
+  if (codec::supports(codec::applied_level(), codec::feature::narrow_permissions)) {
     const auto narrow = auth::decode_narrow_permission(entry.data.view());
-    const bool is_early = narrow && auth::is_group_action(narrow->permission.action) &&
-                          !codec::supports(entry.level, codec::feature::group_permissions);
+    const bool is_early =
+        narrow && auth::is_group_action(narrow->permission.action) &&
+        !codec::supports(codec::applied_level(), codec::feature::group_permissions);
     if (narrow && !is_early) return change(*narrow, entry.index, batch);
   }
   const auto decoded = auth::decode_command(entry.data.view());

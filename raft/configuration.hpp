@@ -2,6 +2,7 @@
 // §4.3 (joint consensus). Knows nothing of logs or messages; quorum.hpp counts votes over it.
 #pragma once
 
+#include <cstdint>
 #include <vector>
 
 #include "raft/types.hpp"
@@ -27,6 +28,19 @@ struct configuration {
   [[nodiscard]] std::vector<node_id> members() const;
 
   friend bool operator==(const configuration&, const configuration&) = default;
+};
+
+enum class change_kind : std::uint8_t {
+  add_voter,    ///< a learner becomes a voter
+  add_learner,  ///< a voter becomes a learner
+  remove,
+  update,  ///< the members stay as they are; only the context is news
+};
+
+enum class joint_transition : std::uint8_t {
+  automatic,       ///< one change in one step; several as `implicit`
+  implicit,        ///< a joint phase, which the leader ends by itself
+  explicit_leave,  ///< a joint phase, which lasts until an empty change is proposed
 };
 
 /// A stable configuration of these voters; sorts and removes duplicates.

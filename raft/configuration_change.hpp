@@ -2,7 +2,6 @@
 // Thesis §4.1 (one voter at a time), §4.3 (joint consensus). Knows nothing of logs and roles.
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -13,22 +12,9 @@
 
 namespace troupe::raft {
 
-enum class change_kind : std::uint8_t {
-  add_voter,    ///< a learner becomes a voter
-  add_learner,  ///< a voter becomes a learner
-  remove,
-  update,  ///< the members stay as they are; only the context is news
-};
-
 struct member_change {
   change_kind kind = change_kind::update;
   node_id id;
-};
-
-enum class joint_transition : std::uint8_t {
-  automatic,       ///< one change in one step; several as `implicit`
-  implicit,        ///< a joint phase, which the leader ends by itself
-  explicit_leave,  ///< a joint phase, which lasts until an empty change is proposed
 };
 
 struct configuration_change {

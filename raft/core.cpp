@@ -297,7 +297,6 @@ core_status core::status() const {
   s.quiesced = is_quiesced_;
   s.is_first_election = guard_.needs_all_voters(guarded());
   s.differs_at = conflict_ ? conflict_->index : log_index{};
-  s.conflict = conflict_;
   s.hears_leader = hears_leader();
   s.uncommitted_bytes = log_.uncommitted_bytes();
   s.unapplied_bytes = log_.unapplied_bytes();

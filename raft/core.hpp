@@ -31,6 +31,7 @@
 #include "raft/restored_state.hpp"
 #include "raft/roles.hpp"
 #include "raft/seed.hpp"
+#include "raft/status.hpp"
 #include "raft/types.hpp"
 #include "raft/vote_guard.hpp"
 
@@ -122,43 +123,6 @@ struct proposed {
   log_index last;
 };
 
-struct progress_status {
-  node_id id;
-  bool learner = false;
-  progress_state state = progress_state::probe;
-  log_index match;
-  log_index next;
-  bool paused = false;
-  bool recently_active = false;
-  std::uint32_t in_flight = 0;
-  bool in_flight_full = false;
-  log_index pending_snapshot;
-  std::uint64_t in_flight_bytes = 0;
-};
-
-struct core_status {
-  node_id self;
-  soft_state soft;
-  hard_state hard;
-  log_index commit;
-  log_index applied;
-  log_index first;   ///< first index that the log holds
-  log_index stable;  ///< last durable index
-  log_index last;
-  configuration peers;
-  bool peers_committed = true;
-  bool peers_applied = true;  ///< the entry that brought them is
-  node_id transferee;         ///< none unless leadership is being handed over
-  bool quiesced = false;
-  bool is_first_election = false;         ///< nobody has ever led; see first_election_needs_all
-  log_index differs_at;                   ///< the index of `conflict`; none without one
-  std::vector<progress_status> progress;  ///< leader only; sorted by id
-  bool hears_leader = false;  ///< one is known, and was heard within an election timeout
-  std::uint64_t uncommitted_bytes = 0;
-  std::uint64_t unapplied_bytes = 0;         ///< handed out and not yet applied
-  std::optional<raft::conflict> conflict{};  ///< why the replica has stopped, if it has
-};
-
 class core {
  public:
   core(core_options options, restored_state state);
@@ -199,6 +163,7 @@ class core {
   /// Every member understands commit_notice. Until this call, a leader sends an empty append
   /// instead, to which each follower responds.
   void allow_commit_notices() { may_send_commit_notices_ = true; }
+  void set_commit_notice_ticks(std::uint32_t ticks) { options_.commit_notice_ticks = ticks; }
   /// Every member and its host understands bundles (bundle.hpp). Until this call, a leader makes an
   /// entry of each command.
   void allow_bundles() { may_bundle_ = true; }
@@ -446,7 +411,7 @@ class core {
   /// Leadership should end, as storage stalls.
   void make_way(leader_state& l);
 
-  core_options options_;  ///< never changed after construction
+  core_options options_;  ///< constant, except for set_commit_notice_ticks()
   vote_guard guard_;
   chance chance_;
   hard_state hard_;

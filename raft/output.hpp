@@ -8,25 +8,10 @@
 
 #include "raft/entry.hpp"
 #include "raft/message.hpp"
+#include "raft/status.hpp"
 #include "raft/types.hpp"
 
 namespace troupe::raft {
-
-/// Raft figure 2, persistent state on all servers.
-struct hard_state {
-  raft::term term;
-  node_id vote;  ///< none when the member has not voted in `term`
-  friend bool operator==(const hard_state&, const hard_state&) = default;
-};
-
-enum class role : std::uint8_t { follower, pre_candidate, candidate, leader };
-
-struct soft_state {
-  raft::role role = role::follower;
-  raft::term term;
-  node_id leader;  ///< none when unknown
-  friend bool operator==(const soft_state&, const soft_state&) = default;
-};
 
 /// One job for the log writer. Jobs of one core are performed in the order of their sequence; when
 /// a job is durable its replies may leave and `core::log_stable(sequence)` must be called.

@@ -11,11 +11,10 @@
 #include <cstdint>
 #include <deque>
 
+#include "raft/status.hpp"
 #include "raft/types.hpp"
 
 namespace troupe::raft {
-
-enum class progress_state : std::uint8_t { probe, replicate, snapshot };
 
 struct flight_limits {
   std::uint32_t requests_max;

@@ -21,6 +21,7 @@
 #include "node/call_queue.hpp"
 #include "node/pending_calls.hpp"
 #include "troupe/group.hpp"
+#include "troupe/kinds.hpp"
 #include "troupe/node.hpp"
 #include "troupe/session.hpp"
 
@@ -37,7 +38,8 @@ struct processor_protocol {
   using apply_done = actors::apply_done;
   using query_job = actors::query_job;
   using leadership = actors::leadership;
-  /// (command, state_write&, apply) returns the reply; `apply` is like processor::apply().
+  /// (an element of apply_batch::commands, state_write&, apply) returns the reply; `apply` is like
+  /// processor::apply(), and gets the `command`.
   static constexpr auto apply_command = &actors::apply_command;
   /// (state&), called by a processor_maker, makes the actor like a `timed` processor. It then gets
   /// commands with `is_expiry`, and sets apply_done::next_due if the batch `wants_next_due`.
@@ -92,30 +94,29 @@ struct checked_caf_signature<caf::typed_mpi<In, Out>> : std::true_type {};
 /// The type of an actor for add_actor(), which also accepts the given messages of its own.
 template <class... Signatures>
   requires(checked_caf_signature<Signatures>::value && ...)
-using processor_actor =
-    actors::processor_actor::extend<caf::reacts_to<groups::commit_again>, Signatures...>;
+using processor_actor = groups::host_actor::extend<Signatures...>;
 
 /// The local replica of the group that an add_actor() function serves.
 class replica {
  public:
   /// Internal.
-  explicit replica(std::shared_ptr<persistence::group_state> data) : data_(std::move(data)) {}
+  replica(std::shared_ptr<persistence::group_state> data, std::shared_ptr<groups::query_pool> pool)
+      : data_(std::move(data)), pool_(std::move(pool)) {}
 
   /// Returns the actor's behavior: `handlers` for its own messages, and handlers that pass
   /// commands, queries and hooks to `served`. All of them run in this actor, so they may share data
-  /// without a lock, and must not block. The processor's group(), may_block(), query_may_scan() and
-  /// followers_may_lag() are ignored. Call it once.
+  /// without a lock. The exception is a query for which query_may_scan() is true.
+  ///
+  /// The processor's options hold as they do for node::add(), and may_block() and never_blocks also
+  /// describe `handlers`. Its group() is not used. Call it once.
   template <class... Signatures, class... Handlers>
   typename caf::typed_actor<Signatures...>::behavior_type behavior(
       caf::typed_event_based_actor<Signatures...>* self, std::shared_ptr<processor> served,
       Handlers... handlers) const {
-    static_assert((std::is_same_v<Signatures, caf::reacts_to<groups::commit_again>> || ...),
+    static_assert((std::is_same_v<Signatures, caf::reacts_to<groups::own_reminder>> || ...),
                   "troupe: declare the actor's type as troupe::processor_actor<...>, not "
                   "caf::typed_actor<...>");
-    const auto own = std::make_shared<groups::actor_replica>(
-        std::move(served), *data_, [self](std::chrono::milliseconds pause) {
-          self->delayed_send(caf::typed_actor<Signatures...>(self), pause, groups::commit_again{});
-        });
+    const auto own = groups::actor_replica::start(*self, std::move(served), data_, pool_);
     return {
         [self, own](const actors::apply_batch& batch) -> caf::result<actors::apply_done> {
           auto promise = self->template make_response_promise<actors::apply_done>();
@@ -124,13 +125,14 @@ class replica {
         },
         [own](actors::query_job& job) { own->query(job); },
         [own](const actors::leadership& now) { own->role_changed(now.state); },
-        [own](groups::commit_again) { own->commit(); },
+        [own](groups::own_reminder reminder) { own->remind(reminder); },
         std::move(handlers)...,
     };
   }
 
  private:
   std::shared_ptr<persistence::group_state> data_;
+  std::shared_ptr<groups::query_pool> pool_;
 };
 
 /// Internal: a processor actor that only its node's threads run. CAF would run it on the scheduler
@@ -161,73 +163,110 @@ class hosted_actor final : public Actor::base {
   maker make_;
 };
 
+/// A kind whose processors run in actors, for node::add() or server::add(); see add_actor(). The
+/// third parameter of `make` is a `const group_context&`. It may be called on several threads at
+/// once.
+template <class Actor, class Make>
+kind_definition actor_kind(std::string kind, Make make) {
+  kind_definition defined{std::move(kind)};
+  defined.describe = [make](const group_context& group,
+                            const std::shared_ptr<groups::query_pool>& pool,
+                            groups::group_spec& spec) {
+    spec.make_processor = [make, group, pool](
+                              caf::actor_system& system,
+                              const std::shared_ptr<persistence::group_state>& data) {
+      groups::await_actor_replica(*data);
+      return hosted_actor<Actor>::spawn_in(
+          system,
+          [make, group, data, pool](typename Actor::pointer self) ->
+          typename Actor::behavior_type { return make(self, replica(data, pool), group); });
+    };
+  };
+  return defined;
+}
+
+namespace groups {
+
+/// Internal: adds the one group that has the definition's name.
+error add_as_group(node& on, kind_definition defined);
+
+/// Internal: the definition for add_actor(), whose `make` does not take the group.
+template <class Actor, class Make>
+kind_definition actor_group(std::string name, Make make) {
+  constexpr bool is_callable =
+      requires(const Make& f, typename Actor::pointer self) { f(self, replica({}, {})); };
+  static_assert(is_callable,
+                "troupe: give add_actor a processor_actor<...> and a function with the parameters "
+                "(Actor::pointer, troupe::replica)");
+  if constexpr (is_callable) {
+    return actor_kind<Actor>(
+        std::move(name),
+        [make](typename Actor::pointer self, replica own, const group_context&) ->
+        typename Actor::behavior_type { return make(self, std::move(own)); });
+  }
+  return {};
+}
+
+}  // namespace groups
+
 /// Like add_actor_processor(), but Troupe handles batches, commits and queries. `Actor` is a
 /// processor_actor<...>, and `make(Actor::pointer, replica)` returns replica::behavior(). It is
 /// called again in a new actor each time the replica restarts, possibly while the old actor still
 /// runs, so create the processor inside it.
 template <class Actor, class Make>
 error add_actor(node& on, std::string name, Make make) {
-  constexpr bool is_callable =
-      requires(const Make& f, typename Actor::pointer self) { f(self, replica(nullptr)); };
-  static_assert(is_callable,
-                "troupe: give add_actor a processor_actor<...> and a function with the parameters "
-                "(Actor::pointer, troupe::replica)");
-  processor_maker maker;
-  if constexpr (is_callable) {
-    maker = [make](caf::actor_system& system,
-                   const std::shared_ptr<persistence::group_state>& data) {
-      using behavior = typename Actor::behavior_type;
-      groups::await_actor_replica(*data);
-      return hosted_actor<Actor>::spawn_in(system,
-                                           [make, data](typename Actor::pointer self) -> behavior {
-                                             return make(self, replica(data));
-                                           });
-    };
-  }
-  return add_actor_processor(on, std::move(name), std::move(maker));
+  return groups::add_as_group(on, groups::actor_group<Actor>(std::move(name), std::move(make)));
 }
 
 /// Like add_actor(), for the groups of a kind: `make(Actor::pointer, replica, group)` also gets the
 /// group's name. It may be called on several threads at once.
 template <class Actor, class Make>
 error add_actor_kind(node& on, const std::string& kind, Make make) {
-  constexpr bool is_callable = requires(const Make& f, typename Actor::pointer self) {
-    f(self, replica(nullptr), kind);
-  };
+  constexpr bool is_callable =
+      requires(const Make& f, typename Actor::pointer self) { f(self, replica({}, {}), kind); };
   static_assert(is_callable,
                 "troupe: give add_actor_kind a processor_actor<...> and a function with the "
                 "parameters (Actor::pointer, troupe::replica, const std::string& group)");
   if constexpr (is_callable) {
-    return add_actor_processor_kind(on, kind, [make](const std::string& group) -> processor_maker {
-      return [make, group](caf::actor_system& system,
-                           const std::shared_ptr<persistence::group_state>& data) {
-        using behavior = typename Actor::behavior_type;
-        groups::await_actor_replica(*data);
-        return hosted_actor<Actor>::spawn_in(
-            system, [make, group, data](typename Actor::pointer self) -> behavior {
-              return make(self, replica(data), group);
-            });
-      };
-    });
+    return on.add(actor_kind<Actor>(
+        kind,
+        [make](typename Actor::pointer self, replica own, const group_context& group) ->
+        typename Actor::behavior_type { return make(self, std::move(own), group.name); }));
   }
   return {};
 }
 
-/// The same as a kind_definition, for node::add() or server::add(). The third parameter of `make`
-/// is a `const group_context&`.
-template <class Actor, class Make>
-kind_definition actor_kind(std::string kind, Make make) {
-  return actor_processor_kind(std::move(kind), [make](const group_context& group) {
-    return processor_maker([make, group](caf::actor_system& system, const auto& data) {
-      using behavior = typename Actor::behavior_type;
-      groups::await_actor_replica(*data);
-      return hosted_actor<Actor>::spawn_in(
-          system, [make, group, data](typename Actor::pointer self) -> behavior {
-            return make(self, replica(data), group);
-          });
-    });
-  });
+namespace groups {
+
+/// Internal: the actor whose pointer is a function's first parameter.
+template <class Result, class... Signatures, class... Others>
+caf::typed_actor<Signatures...> actor_made_by(
+    const std::function<Result(caf::typed_event_based_actor<Signatures...>*, Others...)>& make);
+
+/// Internal, for testing::simulation: `make` is that of any of the four add_actor functions.
+template <class Make>
+kind_definition actor_definition_of(const std::string& name, Make make) {
+  if constexpr (requires { actor_made_by(std::function(make)); }) {
+    using actor = decltype(actor_made_by(std::function(make)));
+    using pointer = typename actor::pointer;
+    if constexpr (std::is_invocable_v<const Make&, pointer, replica, const std::string&>) {
+      return actor_group<actor>(
+          name, [make, name](pointer self, replica own) { return make(self, own, name); });
+    } else {
+      return actor_group<actor>(name, std::move(make));
+    }
+  } else if constexpr (std::is_constructible_v<processor_maker, Make>) {
+    return actor_processor_kind(name, [make](const group_context&) { return make; });
+  } else if constexpr (std::is_invocable_r_v<processor_maker, const Make&, const std::string&>) {
+    return actor_processor_kind(name, [make](const group_context& g) { return make(g.name); });
+  } else {
+    static_assert(sizeof(Make) == 0,
+                  "troupe: give the simulation the function that add_actor gets, and write its "
+                  "first parameter as Actor::pointer, not auto");
+  }
 }
+
+}  // namespace groups
 
 /// Like group::propose().
 struct group_command {
@@ -295,10 +334,10 @@ struct caf_handle_of<Actor, list<Messages...>> {
   struct state {
     pending_calls pending;
     ref<Actor> to;
-    call_queue queue{1};  // an app has no sessions, which would order several commands
+    call_queue queue;  ///< one command at a time: an app has no sessions, which would order several
 
     state(caf::abstract_actor& handle, ref<Actor> target)
-        : pending(handle), to(std::move(target)) {}
+        : pending(handle), to(std::move(target)), queue(handle.home_system().clock(), 1) {}
 
     template <class Message>
     void add(const Message& message, std::chrono::milliseconds timeout,

@@ -24,6 +24,7 @@ struct catalog_request;
 }
 namespace groups {
 struct group_spec;
+class query_pool;
 }
 
 /// One group of a kind. A name can be used again after a removal, but an ID is never used again.
@@ -66,7 +67,9 @@ struct kind_definition {
   /// kind before node::finish_adding(). An exception is logged and ignored.
   std::function<void(const group_identity& group)> erased{};
   /// Internal: actor_kind() sets it in place of `make`.
-  std::function<void(const group_context& group, groups::group_spec& spec)> describe{};
+  std::function<void(const group_context& group, const std::shared_ptr<groups::query_pool>& pool,
+                     groups::group_spec& spec)>
+      describe{};
 };
 
 /// For place_kind(). The default one restricts nothing.

@@ -219,10 +219,11 @@ class node : public cluster_view, public group_catalog {
   /// unknown_group, unparsable_peer, unknown_peer, not_leader, no_leader, read_timed_out.
   void transfer(const std::string& group, const std::string& peer,
                 std::function<void(error)> done) override;
-  /// Changes the group's members and calls `done` once the change is committed. Nothing was changed
-  /// after unknown_group, invalid_argument, change_pending, not_caught_up, not_leader, no_leader or
-  /// overloaded. The only other error is outcome_unknown. Shards and the groups of kinds follow the
-  /// oldest group that was given to add(), so a program with kinds should have one.
+  /// Changes the group's members, unless placement is enabled, and calls `done` once every group
+  /// has followed. A change that is made in all groups that were given to add() also applies to the
+  /// shards and the groups of kinds. Nothing was changed after unknown_group, unknown_peer,
+  /// invalid_argument, refused, change_pending, not_leader, no_leader or overloaded, and no vote
+  /// after not_caught_up. After outcome_unknown the cluster may go on with the change.
   void change_members(const std::string& group, membership_request wanted,
                       std::function<void(error)> done) override;
   /// Flushes this replica's state to disk and compacts its log. Errors: unknown_group, no_leader
@@ -241,10 +242,10 @@ class node : public cluster_view, public group_catalog {
   /// time on an I/O thread, so they must not block, and end with stop().
   void watch_nodes(std::function<void(raft::node_id id, bool is_reachable)> changed);
 
-  // The nodes of the cluster. Call these on any node, and all but the first only with placement
-  // enabled. Each continues through elections and moves until it is done or `timeout` has passed.
-  // Then the error is change_pending, and says what is awaited; the cluster may go on with the
-  // change, and a repeated call resumes it. Other errors: invalid_argument, refused, shutting_down.
+  // The nodes of the cluster. Call these on any node. Each continues through elections and moves
+  // until it is done or `timeout` has passed. Then the error is change_pending, and says what is
+  // awaited; the cluster may go on with the change, and a repeated call resumes it. Other errors:
+  // invalid_argument, refused, shutting_down.
 
   static constexpr std::chrono::minutes change_timeout{1};
 
@@ -255,12 +256,13 @@ class node : public cluster_view, public group_catalog {
   std::future<error> enable_placement(const placement_options& options = {},
                                       std::chrono::milliseconds timeout = change_timeout);
   /// Makes the node at `address` (host:port) a member. Open it with `join`, before or afterwards.
+  /// Without placement, it gets every group, and votes once it has caught up.
   void add_node(raft::node_id id, const std::string& address, std::chrono::milliseconds timeout,
                 std::function<void(error)> done);
   std::future<error> add_node(raft::node_id id, const std::string& address,
                               std::chrono::milliseconds timeout = change_timeout);
-  /// Moves the node's replicas to others, and removes it. It may be running or lost. Does not begin
-  /// while the other nodes cannot take its replicas. Succeeds for a node that is no member.
+  /// Removes the node, which may be running or lost. With placement, it first moves its replicas to
+  /// others, and does not begin while they cannot take them. Succeeds for a node that is no member.
   void remove_node(raft::node_id id, std::chrono::milliseconds timeout,
                    std::function<void(error)> done);
   std::future<error> remove_node(raft::node_id id,

@@ -92,15 +92,11 @@ struct command {
   raft::log_index index;      ///< position in the group's log; rises, but not always by one
   raft::term term;            ///< the term in which the leader appended it
   shared_bytes data;          ///< the bytes passed to group::propose(), at most 16 MiB
-  bool in_session = false;    ///< `data` starts with a session header; false in processor::apply()
   std::uint32_t version = 1;  ///< the processor version active at this index; see node::versions()
-  /// The group's feature level at this index. Troupe's own processors choose their rules by it.
-  feature_level level = codec::newest_group_level;
   /// Cluster time when the leader appended it, if the leader's processor is `timed`; otherwise
   /// zero. Only `troupectl group reset-time` makes it go back.
   time_point time{};
-  bool is_expiry = false;   ///< it is for timed::expire(), and has no data
-  bool is_stamped = false;  ///< `data` starts with the time; false in processor::apply()
+  bool is_expiry = false;  ///< it is for timed::expire(), and has no data
 };
 
 /// The result of apply() or query(). Create it with ok() or refused().
@@ -204,8 +200,6 @@ class processor {
   virtual void leader_stopped() {}
   /// The role, the leader or the term changed. Called before leader_started() and leader_stopped().
   virtual void member_changed(const member_state& state) { static_cast<void>(state); }
-  /// Never called. Use node_options::on_fatal to learn that the node has failed.
-  virtual void failed(const error& why) { static_cast<void>(why); }
 };
 
 /// An additional base class for a processor whose loaded() visits many keys. loaded() then runs on

@@ -16,11 +16,9 @@
 #include <string_view>
 #include <vector>
 
-#include "actors/latency_histogram.hpp"
-#include "actors/queue_table.hpp"
 #include "codec/group_level.hpp"
-#include "raft/core.hpp"
 #include "raft/expected.hpp"
+#include "raft/status.hpp"
 #include "raft/types.hpp"
 #include "troupe/error.hpp"
 
@@ -69,8 +67,11 @@ struct group_versions {
 
 /// One group, as its replica on this node sees it.
 struct group_status {
-  /// A queue's kind (`queue`), its length (`used`) and its `limit`.
-  using queue_fill = actors::queue_fill;
+  struct queue_fill {
+    const char* queue = "";  ///< its kind; ends in _bytes if it counts bytes
+    std::uint64_t used = 0;
+    std::uint64_t limit = 0;
+  };
 
   std::string name;
   raft::core_status core;      ///< the role, leader, indexes and members
@@ -125,8 +126,18 @@ struct node_address {
 
 /// How long one stage of a write takes.
 struct stage_latencies {
-  /// `counts` has one bucket for each of `bounds` and one for longer times; `sum` is their total.
-  using histogram = actors::latencies;
+  struct histogram {
+    /// The buckets' inclusive upper bounds.
+    static constexpr auto bounds = [] {
+      using namespace std::chrono_literals;
+      return std::array<std::chrono::microseconds, 17>{20us,  50us,  100us, 200us, 500us, 1ms,
+                                                       2ms,   5ms,   10ms,  20ms,  50ms,  100ms,
+                                                       200ms, 500ms, 1s,    2s,    5s};
+    }();
+
+    std::array<std::uint64_t, bounds.size() + 1> counts{};  ///< the last is for longer times
+    std::chrono::nanoseconds sum{};
+  };
 
   const char* stage = "";
   histogram took;

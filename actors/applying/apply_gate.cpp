@@ -74,12 +74,10 @@ bool apply_gate::is_marked(const raft::entry& e) const {
   return has_one(decided_) || has_one(crashed_);
 }
 
-void apply_gate::add_commands(const raft::entry& e, std::vector<command>& to) const {
-  const bool in_session = e.type == raft::entry_type::session;
+void apply_gate::add_commands(const raft::entry& e, std::vector<logged_command>& to) const {
   raft::command_reader commands(e);
   for (auto index = e.index; index <= e.last(); index = next(index)) {
-    to.push_back({index, e.term, e.data.part(commands.next()), in_session, version_, level_});
-    to.back().is_stamped = e.type == raft::entry_type::timed;
+    to.push_back({{index, e.term, e.data.part(commands.next()), version_}, e.type, level_});
   }
 }
 

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "actors/applying/monitored_state.hpp"
+#include "actors/logged_command.hpp"
 #include "raft/entry.hpp"
 
 namespace troupe::actors {
@@ -37,7 +38,7 @@ class apply_gate {
   decision decide(const raft::entry& next);
 
   /// Adds what the processor gets for an entry that has commands.
-  void add_commands(const raft::entry& e, std::vector<command>& to) const;
+  void add_commands(const raft::entry& e, std::vector<logged_command>& to) const;
   /// Records the skip of a command that the processor does not see.
   reply skip(persistence::state_batch& own, const raft::entry& e) const;
   /// For a skipped command that the processor does see: has the batch that applies it record the

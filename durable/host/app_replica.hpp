@@ -60,6 +60,8 @@ class app_replica final : public shard_gate {
   class reporting_shard final : public shard {
    public:
     explicit reporting_shard(app_replica& host);
+    /// See docs/internals/actor-host.md.
+    [[nodiscard]] bool followers_may_lag() const override { return true; }
     void leader_started(raft::term /*term*/) override { host_.lead(true); }
     void leader_stopped() override { host_.lead(false); }
 

@@ -662,7 +662,6 @@ groups::app_spec spec_of_app(const std::shared_ptr<app_on_node>& host, node::int
         .name = shard->group_name(),
         .id = id,
         .make_processor = groups::host_maker(shard->shard_processor(), parts.queries),
-        .followers_may_lag = true,  // see docs/internals/actor-host.md
         .gate = shard};
   };
   serve_app_reports(parts);

@@ -126,7 +126,6 @@ error add_store(node& to, const std::string& group, const store_maker& make) {
   auto failed = parts.add({.name = group,
                            .id = codec::group_id_of(group),
                            .make_processor = groups::host_maker(host->store(), parts.queries),
-                           .followers_may_lag = host->store()->followers_may_lag(),
                            .gate = host});
   if (failed.code == error_code::ok) host->start(parts.system());
   return failed;

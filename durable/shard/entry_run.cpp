@@ -4,6 +4,7 @@
 #include <array>
 #include <iterator>
 
+#include "codec/applied_level.hpp"
 #include "codec/checksum.hpp"
 #include "codec/feature.hpp"
 #include "durable/shard/handlers/call_record.hpp"
@@ -52,7 +53,7 @@ entry_run::entry_run(const app_definition& app, std::string_view group, const sc
   w.entry_id = entry_id_;
   // The processor of a worker app has only one version.
   status.version = app.has_workers ? active.version : entry.version;
-  status.level = std::max(status.level, entry.level);
+  status.level = std::max(status.level, codec::applied_level());
   w.record.last_index = entry.index.value();
   w.record.last_term = entry.term.value();
 }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "actors/applying/handler_call.hpp"
+#include "codec/applied_level.hpp"
 #include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "durable/shard/entry_run.hpp"
@@ -138,7 +139,7 @@ raft::expected<schema, error> check_declared(const declare_command& declare, con
     return raft::unexpected(error{error_code::invalid_argument, "by: the app has no workers", {}});
   }
   const bool may_remove =
-      defined.has_workers && codec::supports(entry.level, codec::feature::type_removal);
+      defined.has_workers && codec::supports(codec::applied_level(), codec::feature::type_removal);
   const auto rule = may_remove ? removals::allowed : removals::forbidden;
   // The stored schema then has the earlier version's options and types.
   auto as_declared = has_gone_back ? with_options_of(*stored, *declared) : schema{};
@@ -146,7 +147,8 @@ raft::expected<schema, error> check_declared(const declare_command& declare, con
     as_declared = without_removed_parts(std::move(as_declared), *declared);
   }
   if (has_gone_back) stored = &as_declared;
-  if (defined.has_workers && !codec::supports(entry.level, codec::feature::worker_apps)) {
+  if (defined.has_workers &&
+      !codec::supports(codec::applied_level(), codec::feature::worker_apps)) {
     return raft::unexpected(
         error{error_code::no_leader, "the shard is not at feature level 3 yet", {}});
   }
@@ -172,14 +174,15 @@ raft::expected<schema, error> check_declared(const declare_command& declare, con
               "schema: is not that of version " + std::to_string(entry.version) + " of " + app,
               {}});
   }
-  if (!codec::supports(entry.level, codec::feature::extended_types)) {
+  if (!codec::supports(codec::applied_level(), codec::feature::extended_types)) {
     if (const auto type = level_3_type_of(*declared)) {
       return raft::unexpected(error{
           error_code::refused, needs_level_message(codec::feature::extended_types, *type), {}});
     }
   }
-  auto conflict = check_separators_at(*declared, entry.level);
-  if (conflict.code == error_code::ok) conflict = check_tables_at(*declared, entry.level);
+  auto conflict = check_separators_at(*declared, codec::applied_level());
+  if (conflict.code == error_code::ok)
+    conflict = check_tables_at(*declared, codec::applied_level());
   if (conflict.code == error_code::ok && stored != nullptr) {
     conflict = check_compatible(*stored, *declared, rule);
   }
@@ -220,7 +223,7 @@ marked_entry read_marks(const command& entry) {
   if (!data.starts_with(skipped_mark) || end == std::string_view::npos) return {data, true};
   marked_entry marked{data.substr(end + 1)};
   // Without inboxes, work can only be set aside as dead letters.
-  marked.is_skipped = !codec::supports(entry.level, codec::feature::inboxes);
+  marked.is_skipped = !codec::supports(codec::applied_level(), codec::feature::inboxes);
   for (auto rest = data.substr(1, end - 1); !rest.empty() && !marked.is_skipped;) {
     const auto word = rest.substr(0, rest.find(' '));
     rest.remove_prefix(std::min(word.size() + 1, rest.size()));
@@ -263,7 +266,7 @@ reply shard::apply(const command& entry, state_batch& rows) {
   auto sent = decode_command(marked.command);
   if (!sent) return failed_reply(std::move(sent).error());
   if (const auto needs = level_of(sent->command);
-      needs > std::max(entry.level, codec::level_of(codec::feature::shards))) {
+      needs > std::max(codec::applied_level(), codec::level_of(codec::feature::shards))) {
     // Retriable: its sender has seen that level elsewhere, so this shard is about to follow.
     return failed_reply(
         error_code::no_leader,
@@ -280,8 +283,8 @@ reply shard::apply(const command& entry, state_batch& rows) {
   w.history = history_.get();
   w.handler_clock = handler_clock_;
   if (!applied_->is_of(w.record)) applied_ = schema_of(w.record, batch);
-  w.mode = shard_mode::of(std::max(w.record.status.level, entry.level), app_->has_workers,
-                          applied_->has_live_runs);
+  w.mode = shard_mode::of(std::max(w.record.status.level, codec::applied_level()),
+                          app_->has_workers, applied_->has_live_runs);
   // Before the conflict, which a restore may be meant to end.
   const auto* const restore = std::get_if<restore_command>(&sent->command);
   if (restore != nullptr && (place_.count > 1 || restore->mark.is_resharding ||

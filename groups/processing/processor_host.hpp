@@ -1,27 +1,26 @@
-// processor_host: the actor around a processor class: applies batches in one RocksDB write that
-// also holds the applied index, answers queries. Knows nothing of Raft beyond index and term of a
-// command.
+// processor_host: the actor around a processor object that outlives restarts of its replica.
+// actor_replica.hpp has its handlers and messages. Independent of Raft, except for a command's
+// index and term.
 //
-//   accepts  apply_batch   answered with apply_done once committed to the state store
-//            query_job     each query answered through its promise, here or in the query pool
-//            leadership    turned into the processor's hooks
-//                          (for 5 ms at most, then the rest of them comes from itself)
-//            flush         from itself: lets go of the view that a batch of queries has shared
-//            resume        from itself: commits again after the store asked writers to wait
-//   sends    pooled_query to a worker of the query pool
 //   blocks   if the processor does. It runs on the threads for processors; detached if the
-//            processor says may_block(), and on the sockets' threads if it is never_blocks
-//   bound    one apply_batch at a time (the FSM caller sees to it)
+//            processor says may_block(), and on the I/O threads if it is never_blocks
+//   bound    that of actor_replica. Messages wait in order while the processor loads aside
 #pragma once
 
 #include <memory>
 
 #include "groups/messages.hpp"
 #include "groups/processing/query_pool.hpp"
+#include "troupe/kinds.hpp"
 
 namespace troupe::groups {
 
 /// Makes the host of `p`, again after each restart; the processor object itself stays.
 processor_maker host_maker(std::shared_ptr<processor> p, std::shared_ptr<query_pool> pool);
+
+/// Calls the definition's factory for one group. If that returns nothing, the result has no
+/// `make_processor`.
+group_spec spec_of(const kind_definition& defined, const group_context& group,
+                   const std::shared_ptr<query_pool>& pool);
 
 }  // namespace troupe::groups

@@ -14,6 +14,7 @@
 #include <optional>
 #include <vector>
 
+#include "actors/queue_table.hpp"
 #include "groups/messages.hpp"
 
 namespace troupe::actors {

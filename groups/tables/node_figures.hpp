@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstdint>
 
+#include "actors/queue_table.hpp"
 #include "actors/write_stages.hpp"
 #include "groups/cluster_view.hpp"
 

@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "codec/applied_level.hpp"
 #include "codec/feature.hpp"
 #include "nacos/state/naming/instance_rules.hpp"
 #include "nacos/state/naming/naming_state.hpp"
@@ -74,7 +75,7 @@ reply persistent_instances::change(const command& entry, persistence::state_batc
   if (!verb) return operation_failed(verb.error().what);
   if (*verb == naming::verb_add || *verb == naming::verb_change ||
       (*verb == naming::verb_try_add &&
-       codec::supports(entry.level, codec::feature::conditional_registrations))) {
+       codec::supports(codec::applied_level(), codec::feature::conditional_registrations))) {
     return decided(bytes, naming::decode_command,
                    [&](const auto& c) { return put_instance(c, index, batch); });
   }

@@ -4,6 +4,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include "codec/applied_level.hpp"
 #include "durable/shard/queues/event_log.hpp"
 #include "processors/kv/store_write.hpp"
 
@@ -49,7 +50,8 @@ reply store::apply(const troupe::command& entry, state_batch& batch) {
     // Without a stamp or below its level it passed no gate, as under an older leader, and must be
     // rejected in the words of an older node.
     const auto sent = durable::decode_command(entry.data.view());
-    if (sent && sent->stamp.time_ms != 0 && entry.level >= durable::level_of(sent->command)) {
+    if (sent && sent->stamp.time_ms != 0 &&
+        codec::applied_level() >= durable::level_of(sent->command)) {
       store_write current(entry, batch, limits_);
       auto replied = current.run(*sent);
       remember(current);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "codec/applied_level.hpp"
 #include "codec/checksum.hpp"
 #include "codec/feature.hpp"
 #include "durable/app_definition.hpp"
@@ -74,7 +75,7 @@ reply store_write::run(const durable::stamped_command& sent) {
 reply store_write::call(const durable::call_command& sent) {
   const bool starts_recording = sent.name == durable::record_events_call;
   const bool forgets = sent.name == forget_events_call &&
-                       codec::supports(entry_.level, codec::feature::erasure) &&
+                       codec::supports(codec::applied_level(), codec::feature::erasure) &&
                        sent.message.size() == sizeof(std::uint64_t);
   if (sent.actor != store_address ||
       (!starts_recording && !forgets && sent.name != transaction_call)) {
@@ -85,7 +86,7 @@ reply store_write::call(const durable::call_command& sent) {
     auto problem = durable::check_key("idempotency key", sent.idempotency_key);
     if (problem.code != error_code::ok) return durable::failed_reply(std::move(problem));
     // Only the rows of these keys depend on the level.
-    w_.record.status.level = std::max(w_.record.status.level, entry_.level);
+    w_.record.status.level = std::max(w_.record.status.level, codec::applied_level());
     w_.mode = durable::shard_mode::of(w_.record.status.level, false, false);
   }
   durable::call_record stored(w_, sent);

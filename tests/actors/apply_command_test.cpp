@@ -31,7 +31,7 @@ struct replica {
   /// Writes a key, then calls `then`.
   reply apply(const std::function<void()>& then) {
     return actors::apply_command(
-        {raft::log_index{++last}, raft::term{1}, raft::bytes(std::string("grow")), false}, *write,
+        {{raft::log_index{++last}, raft::term{1}, raft::bytes(std::string("grow"))}}, *write,
         [&](const command&, persistence::state_batch& batch) {
           batch.put("key " + std::to_string(last), "there");
           then();
@@ -42,7 +42,7 @@ struct replica {
   std::string apply_in_session(const codec::session_header& header) {
     const raft::bytes data(codec::encode_session(header, ""));
     const auto r = actors::apply_command(
-        {raft::log_index{++last}, raft::term{1}, data, true}, *write,
+        {{raft::log_index{++last}, raft::term{1}, data}, raft::entry_type::session}, *write,
         [](const command&, persistence::state_batch&) { return reply::ok(); });
     return r.success ? "applied" : std::string(name_of(r.code)) + ": " + r.error;
   }
@@ -124,13 +124,14 @@ TEST_CASE("a session stores a rejection's code and reason only from level 8") {
   REQUIRE(r.apply_in_session({}) == "applied");
   const raft::bytes data(codec::encode_session({.client = 1, .sequence = 1, .acked = 1}, ""));
   const auto send = [&] {
-    return actors::apply_command({raft::log_index{++r.last}, raft::term{1}, data, true}, *r.write,
-                                 [](const command&, persistence::state_batch&) {
-                                   auto rejection = reply::refused("quota");
-                                   rejection.code = error_code::overloaded;
-                                   rejection.reason = error_reason::rejected;
-                                   return rejection;
-                                 });
+    return actors::apply_command(
+        {{raft::log_index{++r.last}, raft::term{1}, data}, raft::entry_type::session}, *r.write,
+        [](const command&, persistence::state_batch&) {
+          auto rejection = reply::refused("quota");
+          rejection.code = error_code::overloaded;
+          rejection.reason = error_reason::rejected;
+          return rejection;
+        });
   };
   CHECK(send().code == error_code::overloaded);
 
@@ -153,7 +154,7 @@ TEST_CASE("a rejection whose text looks like a stored code reaches the client as
   const raft::bytes data(codec::encode_session({.client = 1, .sequence = 1, .acked = 1}, ""));
   for (int attempt = 0; attempt < 2; ++attempt) {
     const auto sent = actors::apply_command(
-        {raft::log_index{++r.last}, raft::term{1}, data, true}, *r.write,
+        {{raft::log_index{++r.last}, raft::term{1}, data}, raft::entry_type::session}, *r.write,
         [&](const command&, persistence::state_batch&) { return reply::refused(text); });
     const auto received = codec::stored_rejection_in({sent.code, sent.error, {}});
     REQUIRE(received);

@@ -53,7 +53,7 @@ std::uint64_t digest_after(const batches& all,
     const auto write = actors::monitored_state::of(stored)->begin();
     for (const auto& text : batch) {
       index = next(index);
-      actors::apply_command({index, raft::term{1}, raft::bytes(text)}, *write, write_words);
+      actors::apply_command({{index, raft::term{1}, raft::bytes(text)}}, *write, write_words);
     }
     REQUIRE(write->commit({index, raft::term{1}, {}}).ok());
   }

@@ -21,7 +21,7 @@
 
 #include "actors/apply_command.hpp"
 #include "actors/plain_spawn.hpp"
-#include "node/actor_processor.hpp"
+#include "troupe/caf.hpp"
 #include "troupe/server.hpp"
 
 namespace {

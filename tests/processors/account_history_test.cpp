@@ -3,6 +3,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "codec/applied_level.hpp"
 #include "processors/accounts.hpp"
 #include "processors/configuration/import_marks.hpp"
 #include "processors/fixed_width.hpp"
@@ -102,7 +103,7 @@ TEST_CASE("below level 8, accounts have no history and reject import marks") {
   const auto batch = state.begin();
   const auto apply = [&](const std::string& data) {
     command entry{raft::log_index{1}, raft::term{1}, raft::bytes(data)};
-    entry.level = codec::group_level{7};
+    const codec::applying_at applying(codec::group_level{7});
     return part.apply(entry, *batch);
   };
   const auto hash = "$2b$10$" + std::string(53, '.');

@@ -1,5 +1,6 @@
 #include <catch2/catch.hpp>
 
+#include "codec/applied_level.hpp"
 #include "groups/index_margin.hpp"
 #include "persistence/memory_state.hpp"
 #include "processors/kv/messages.hpp"
@@ -43,7 +44,7 @@ struct rig : durable::store_listener {
   reply apply(std::string data) {
     durable::set_stamp(data, {now_ms, 7});
     command entry{raft::log_index{++index}, raft::term{1}, raft::bytes(std::move(data))};
-    entry.level = level;
+    const codec::applying_at applying(level);
     const auto write = state->begin();
     write->set_savepoint();
     counting_batch batch(*write, reads);

@@ -1,6 +1,7 @@
 // The commands and rows of service tokens, and what a restore does to an account's tokens.
 #include <catch2/catch.hpp>
 
+#include "codec/applied_level.hpp"
 #include "processors/accounts.hpp"
 #include "processors/configuration.hpp"
 #include "processors/configuration/token_rows.hpp"
@@ -39,10 +40,9 @@ TEST_CASE("the commands and the record of a service token have these bytes") {
 
 TEST_CASE("below level 4, a token command is refused as by a release without tokens") {
   persistence::memory_state state;
-  const command entry{.index = raft::log_index{1},
-                      .term = raft::term{1},
-                      .data = raft::bytes(add_token("a")),
-                      .level = feature_level::level_3};
+  const command entry{
+      .index = raft::log_index{1}, .term = raft::term{1}, .data = raft::bytes(add_token("a"))};
+  const codec::applying_at applying(feature_level::level_3);
   const auto refused = processors::accounts().apply(entry, *state.begin());
   CHECK_FALSE(refused.success);
   CHECK(refused.error == processors::configuration({}).apply(entry, *state.begin()).error);

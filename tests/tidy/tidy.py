@@ -22,8 +22,9 @@ PUBLIC = {"error": "codec", "processor": "persistence", "group": "actors", "sess
           "actor": "durable", "app": "durable", "call": "durable", "context": "durable",
           "fields": "durable", "outcome": "durable", "ref": "durable", "workflow": "durable",
           "check_runs": "durable", "kinds": "groups", "recovery": "backup",
-          "kv": "processors", "status": "groups", "tls": "actors",
+          "kv": "processors", "status": "actors", "tls": "actors",
           "builtin": "processors", "module": "server", "server": "server", "nacos": "nacos"}
+NODE_INTERNAL_HEADERS_MAX = 14
 FOLDERS = ARROW + ["troupe", "examples", "bench", "tests", "scripts", "cmake", "web"]
 CPP = {".hpp", ".cpp"}
 CODE = CPP | {".py", ".sh"}
@@ -217,6 +218,22 @@ def cycles(all_files: list[File]) -> Iterator[Broken]:
             reached.update(edges[chain[-1]])
 
 
+def public_reach(all_files: list[File]) -> Iterator[Broken]:
+    """A header that a public one includes, directly or not, is installed and compiled by users."""
+    headers = {file.path: file for file in all_files if file.suffix == ".hpp"}
+    for path in (path for path in headers if path.startswith("troupe/")):
+        reached = [path]
+        for header in reached:  # grows
+            reached += {included for _, _, included in each_include(headers[header])
+                        if included in headers and included not in reached}
+        internal = [header for header in reached if not header.startswith("troupe/")]
+        if "raft/core.hpp" in internal:
+            yield Broken("reach", path, 1, "reaches raft/core.hpp; raft/status.hpp has its values")
+        if path == "troupe/node.hpp" and len(internal) > NODE_INTERNAL_HEADERS_MAX:
+            yield Broken("reach", path, 1, f"reaches over {NODE_INTERNAL_HEADERS_MAX} internal "
+                                           f"headers: {' '.join(sorted(internal))}")
+
+
 RULES = (arrow, public_only, purity, lines, ending, name, opening, test_names, addresses,
          level_numbers)
 
@@ -242,6 +259,7 @@ def check(all_files):
                 if (broken.rule, broken.path) not in excused:
                     yield broken
     yield from cycles(all_files)
+    yield from public_reach(all_files)
     for rule, path in sorted(unused):
         yield Broken("exception", "tests/tidy/exceptions.txt", 0, f"{rule} {path} excuses nothing")
 

@@ -104,6 +104,28 @@ class RulesTest(unittest.TestCase):
                 found = tidy.check(list(tidy.files(root)))
                 self.assertEqual([b.what for b in found if b.rule == "cycle"], expected)
 
+    def test_public_headers_reach_few_internal_ones_and_never_the_core(self):
+        def chain(public, count):
+            names = [public, *(f"codec/h{i}.hpp" for i in range(count))]
+            return dict(zip(names, [*names[1:], "vector"]))
+
+        cases = [
+            ({"troupe/caf.hpp": "actors/a.hpp", "actors/a.hpp": "raft/core.hpp",
+              "raft/core.hpp": "vector"}, ["troupe/caf.hpp"]),
+            ({"actors/a.hpp": "raft/core.hpp", "raft/core.hpp": "vector"}, []),
+            (chain("troupe/node.hpp", 15), ["troupe/node.hpp"]),
+            (chain("troupe/node.hpp", 14), []),
+            (chain("troupe/caf.hpp", 15), []),
+        ]
+        for includes, expected in cases:
+            with self.subTest(includes=includes), tempfile.TemporaryDirectory() as folder:
+                root = pathlib.Path(folder)
+                for path, included in includes.items():
+                    (root / path).parent.mkdir(parents=True, exist_ok=True)
+                    (root / path).write_text(f'#include "{included}"\n', encoding="utf-8")
+                found = tidy.check(list(tidy.files(root)))
+                self.assertEqual([b.path for b in found if b.rule == "reach"], expected)
+
 
 class PagesTest(unittest.TestCase):
     def setUp(self):

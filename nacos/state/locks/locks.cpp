@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "codec/applied_level.hpp"
 #include "codec/feature.hpp"
 #include "nacos/state/locks/owned_lock.hpp"
 #include "processors/fixed_width.hpp"
@@ -120,7 +121,7 @@ void forget_some(persistence::state_batch& batch, lock_counters& c, std::uint64_
 /// Makes the entry's index the next fence. A restore or a rescue sets the state back, but it moves
 /// the index forward.
 void advance_fence(persistence::state_batch& batch, const command& entry) {
-  if (!codec::supports(entry.level, codec::feature::index_fences)) return;
+  if (!codec::supports(codec::applied_level(), codec::feature::index_fences)) return;
   auto counters = read_lock_counters(batch);
   counters.last_fence = std::max(counters.last_fence, previous(entry.index).value());
   write_lock_counters(batch, counters);

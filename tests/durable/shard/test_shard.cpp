@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <stdexcept>
 
+#include "codec/applied_level.hpp"
+
 namespace troupe::durable::shard_test {
 namespace {
 
@@ -57,8 +59,9 @@ reply test_shard::apply_bytes(std::string bytes) {
   persistence::memory_batch batch(state);
   counting_batch counted(batch, *this);
   const raft::bytes data(std::move(bytes));
-  auto response = processor->apply(
-      {raft::log_index{index}, raft::term{term}, data, false, version, level}, counted);
+  const codec::applying_at applying(level);
+  auto response =
+      processor->apply({raft::log_index{index}, raft::term{term}, data, version}, counted);
   ++index;
   if (response.success) state.apply(batch.take_changes());
   processor->committed();

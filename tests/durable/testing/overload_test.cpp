@@ -3,6 +3,7 @@
 #include <array>
 #include <catch2/catch.hpp>
 
+#include "codec/applied_level.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "tests/durable/testing/planted_bugs.hpp"
 #include "tests/durable/testing/small_shard.hpp"
@@ -326,9 +327,8 @@ struct reorders_inbox : shard {
 struct fails_handlers_when_full : shard {
   using shard::shard;
   reply apply(const command& entry, state_batch& batch) override {
-    auto older = entry;
-    older.level = codec::group_level::level_2;
-    return shard::apply(older, batch);
+    const codec::applying_at older(codec::group_level::level_2);
+    return shard::apply(entry, batch);
   }
 };
 

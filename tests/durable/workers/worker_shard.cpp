@@ -2,6 +2,7 @@
 
 #include <stdexcept>
 
+#include "codec/applied_level.hpp"
 #include "durable/encoding/json.hpp"
 
 namespace troupe::durable::worker_test {
@@ -81,8 +82,8 @@ reply worker_shard::apply_bytes(std::string bytes) {
   set_stamp(bytes, stamp);
   summary = {};
   persistence::memory_batch batch(state);
-  command entry{raft::log_index{index++}, raft::term{term}, raft::bytes(std::move(bytes))};
-  entry.level = level;
+  const command entry{raft::log_index{index++}, raft::term{term}, raft::bytes(std::move(bytes))};
+  const codec::applying_at applying(level);
   auto response = processor_->apply(entry, batch);
   auto changes = batch.take_changes();
   written_bytes = 0;

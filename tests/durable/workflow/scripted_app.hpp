@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 
+#include "codec/applied_level.hpp"
 #include "durable/shard/shard.hpp"
 #include "troupe/testing.hpp"
 #include "troupe/workflow.hpp"
@@ -126,9 +127,8 @@ app scripted_app(const app_options& options = {}) {
 struct shard_at_level : durable::shard {
   using shard::shard;
   reply apply(const command& entry, state_batch& batch) override {
-    auto lowered = entry;
-    lowered.level = level;
-    return shard::apply(lowered, batch);
+    const codec::applying_at lowered(level);
+    return shard::apply(entry, batch);
   }
   static inline feature_level level = feature_level::level_4;
 };

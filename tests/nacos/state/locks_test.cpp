@@ -3,6 +3,7 @@
 
 #include <catch2/catch.hpp>
 
+#include "codec/applied_level.hpp"
 #include "tests/processors/applied_group.hpp"
 
 namespace locks_test {
@@ -81,7 +82,7 @@ TEST_CASE("a fence is the index of its entry, so an earlier state does not repea
     const auto write = state.begin();
     const locks::acquire wanted{"l", alice, 1'000, {1'000'000, 1, raft::node_id{1}}};
     command entry{raft::log_index{index}, raft::term{1}, raft::bytes(locks::encode(wanted))};
-    entry.level = level;
+    const codec::applying_at applying(level);
     return locks::decode_reply(lock_table().apply(entry, *write).data).value().fence;
   };
   CHECK(fence_at(5'000'000, codec::group_level::level_8) == 5'000'000);

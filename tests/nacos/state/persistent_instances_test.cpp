@@ -3,6 +3,7 @@
 #include <catch2/catch.hpp>
 #include <limits>
 
+#include "codec/applied_level.hpp"
 #include "nacos/state/naming/naming_state.hpp"
 #include "tests/nacos/state/naming_fixture.hpp"
 
@@ -108,7 +109,7 @@ TEST_CASE("naming: TRY_ADD is an unknown verb below level 5") {
   auto c = add("10.0.0.1", 80);
   c.verb = naming::verb_try_add;
   troupe::command entry{raft::log_index{1}, raft::term{1}, raft::bytes(naming::encode(c))};
-  entry.level = codec::group_level::level_4;
+  const codec::applying_at applying(codec::group_level::level_4);
   persistence::memory_state state;
   CHECK(persistent_instances().apply(entry, *state.begin()).error ==
         "Persistent client operation failed. verb: TRY_ADD is unknown");
