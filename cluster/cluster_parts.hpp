@@ -2,7 +2,6 @@
 // share. Does not depend on any actor.
 #pragma once
 
-#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
@@ -19,8 +18,6 @@ struct cluster_parts : node_parts {
   std::shared_ptr<app_table> apps;
   /// See group_spec::is_stand_in.
   std::function<void(const std::string& group)> add_stand_in = [](const std::string&) {};
-  /// A restore on this node has demoted other voters for a while, which the shards must not follow.
-  std::shared_ptr<std::atomic<bool>> is_restoring = std::make_shared<std::atomic<bool>>(false);
 };
 
 }  // namespace troupe::groups

@@ -58,7 +58,7 @@ class membership_plan {
 
   /// Whether the leader has to follow the plan now. The group actor gets `due` when it changes.
   [[nodiscard]] virtual bool is_in_force() const = 0;
-  /// Why an operator may not make this change; code ok if they may.
+  /// Why the group may not make this change past the plan; code ok if it may.
   [[nodiscard]] virtual error objection_to(const codec::membership_request& wanted,
                                            const raft::core& core) const = 0;
   /// What the leader must do now. `recorded` is the newest generation in a committed entry. May
@@ -101,10 +101,6 @@ class group_placement {
 
   /// `spec` must outlive the result.
   [[nodiscard]] virtual std::unique_ptr<membership_plan> plan_for(const group_spec& spec) = 0;
-  /// Asked by a leader before it changes its members at an operator's request. False while the
-  /// cluster must do something first, which this call sets in motion: ask again later.
-  [[nodiscard]] virtual bool prepare_change(raft::group_id group, const raft::configuration& from,
-                                            const raft::configuration& to) = 0;
   /// Whether a decision that is newer than `recorded` has taken the group from `node`.
   [[nodiscard]] virtual bool has_moved_from(raft::group_id group, codec::generation recorded,
                                             raft::node_id node) const = 0;

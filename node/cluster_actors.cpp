@@ -3,8 +3,6 @@
 #include "cluster/founding/address_finder.hpp"
 #include "cluster/founding/cluster_keeper.hpp"
 #include "cluster/founding/roster_keeper.hpp"
-#include "cluster/planning/leader_balancer.hpp"
-#include "cluster/planning/node_reports.hpp"
 #include "node/node_internals.hpp"
 
 namespace troupe::groups {
@@ -25,25 +23,10 @@ void add_cluster_actors(node::internals& node) {
   const auto start_address_finder = [&node](caf::actor_system& system) {
     return caf::actor_cast<caf::actor>(spawn_address_finder(system, node));
   };
-  const auto start_leader_balancer = [&node](caf::actor_system& system) {
-    balancer_options options{.facts = node.facts, .groups = node.groups, .cluster = node.cluster};
-    options.ask_priorities = [&node](const auto& done) {
-      collect_reports(node, *node.others, [done](const placement::cluster_reports& reports) {
-        election_priorities found;
-        for (const auto& [id, report] : reports.nodes) found[id] = report.election_priority;
-        done(std::move(found));
-      });
-    };
-    return caf::actor_cast<caf::actor>(spawn_leader_balancer(system, std::move(options)));
-  };
   node.shared_actors = {
       {.name = "roster_keeper", .start = start_peer_table_keeper},
       {.name = "cluster_keeper", .start = start_cluster_keeper},
       {.name = "address_finder", .start = start_address_finder, .needs_links = true},
-      {.name = "leader_balancer",
-       .start = start_leader_balancer,
-       .then = after_exit::nothing,
-       .needs_links = true},
   };
 
   node.after_nodes_changed = [&node] {

@@ -47,6 +47,48 @@ void repeat_for(node& via, std::chrono::milliseconds timeout, const change_step&
   repeat_until(via.inside().backend, deadline, step, std::move(done));
 }
 
+/// node::change_members(). It goes on for as long as its steps show progress.
+struct member_change_run {
+  static constexpr std::chrono::seconds progress_timeout{5};
+  static constexpr std::chrono::milliseconds pause_max{400};
+
+  node* via = nullptr;
+  groups::member_request asked;
+  outcome_handler done;
+  std::string awaited{};
+  actors::clock::time_point deadline = actors::clock::now() + progress_timeout;
+  std::chrono::milliseconds pause{5};
+  std::size_t steps_left = 10'000;
+
+  void step() const {
+    groups::change_members(*via, asked, [run = *this](error why, auto progress) mutable {
+      run.asked.is_resumed = run.asked.is_resumed || progress != groups::change_progress::none;
+      run.go_on(std::move(why));
+    });
+  }
+
+  void go_on(error why) {
+    const auto now = actors::clock::now();
+    const bool is_pending = why.code == error_code::change_pending;
+    if (is_pending && std::exchange(awaited, why.message) != why.message) {
+      deadline = now + progress_timeout;
+    }
+    const bool may_pass =
+        why.code != error_code::shutting_down &&
+        (is_pending || is_retriable(why.code) || why.code == error_code::outcome_unknown);
+    if (may_pass && now < deadline && --steps_left > 0) {
+      pause = std::min(2 * pause, pause_max);
+      return groups::call_after(*via->inside().backend, pause, [run = *this] { run.step(); });
+    }
+    if (why.code == error_code::read_timed_out) why.code = error_code::no_leader;
+    // Only not_caught_up may leave new learners behind.
+    if (asked.is_resumed && why.code != error_code::ok && why.code != error_code::not_caught_up) {
+      why.code = error_code::outcome_unknown;
+    }
+    actors::call_back(done, std::move(why));
+  }
+};
+
 error check_options(const placement_options& options) {
   using limits = placement::enable_placement;
   if (options.replicas != 3 && options.replicas != 5) {
@@ -61,7 +103,7 @@ error check_options(const placement_options& options) {
   return {};
 }
 
-/// From then on the directory decides who is a member, so it must first have recorded them all.
+/// The directory must first have recorded all members.
 void enable_once(const node::internals& via, const placement::enable_placement& wanted,
                  const outcome_handler& done) {
   via.cluster->catch_up([facts = via.facts, cluster = via.cluster, wanted, done](error why) {
@@ -70,9 +112,8 @@ void enable_once(const node::internals& via, const placement::enable_placement& 
     bool is_ready = false;
     cluster->read([&](const placement::directory& state) {
       const auto is_recorded = [&](const auto& node) { return state.nodes.contains(node.first); };
-      is_ready = state.mode != placement::placement_mode::disabled ||
-                 (state.groups.contains(placement::directory_group) &&
-                  std::ranges::all_of(members, is_recorded));
+      is_ready = state.decides_members() || (state.groups.contains(placement::directory_group) &&
+                                             std::ranges::all_of(members, is_recorded));
     });
     if (!is_ready) return done({error_code::no_leader, "waits for the cluster to start", {}});
     cluster->propose(wanted, std::nullopt, [cluster, done](const groups::directory_result& r) {
@@ -97,6 +138,9 @@ error obstacle_to_drain(const placement::directory& state,
 /// A drain that cannot finish does not begin, because the node would stay without leaderships.
 void remove_once(node& via, raft::node_id id, const outcome_handler& done) {
   const auto& inside = via.inside();
+  if (inside.cluster->mode() == placement::placement_mode::every_node) {
+    return groups::remove_node(via, id, done);
+  }
   const auto decide = [&via, id, done](const placement::cluster_reports& reports) {
     const auto& cluster = *via.inside().cluster;
     const auto why = obstacle_to_drain(*cluster.snapshot(), reports, id, cluster.now_ms());
@@ -120,6 +164,12 @@ error check_abandoned(node& via, raft::node_id id) {
 }
 
 }  // namespace
+
+void node::change_members(const std::string& group, membership_request wanted,
+                          std::function<void(error)> done) {
+  if (group.empty()) return done({error_code::unknown_group, "the group has no name", {}});
+  member_change_run{this, {group, std::move(wanted), true}, std::move(done)}.step();
+}
 
 void node::enable_placement(const placement_options& options, std::chrono::milliseconds timeout,
                             std::function<void(error)> done) {

@@ -21,12 +21,11 @@ class node_change : public std::enable_shared_from_this<node_change> {
  public:
   using step = void (node_change::*)();
 
-  node_change(const node::internals& via, raft::node_id id, std::string address,
-              std::function<void(error)> done)
-      : facts_(via.facts),
-        groups_(via.groups),
-        cluster_(via.cluster),
-        backend_(via.backend),
+  node_change(node& via, raft::node_id id, std::string address, std::function<void(error)> done)
+      : via_(via),
+        facts_(via.inside().facts),
+        groups_(via.inside().groups),
+        cluster_(via.inside().cluster),
         id_(id),
         address_(std::move(address)),
         done_(std::move(done)) {}
@@ -34,29 +33,27 @@ class node_change : public std::enable_shared_from_this<node_change> {
   /// Takes `next` with a current view of the directory.
   void read_then(step next) {
     if (id_.is_none()) return fail(error_code::invalid_argument, "is not a valid node");
-    if (!nodes().founding_of(placement::directory_group).is_founded) return fail_as_disabled();
+    if (!nodes().founding_of(placement::directory_group).is_founded) return (this->*next)();
     cluster_->catch_up([self = shared_from_this(), next](const error& why) {
-      if (why.code != error_code::ok) return self->done_(why);
-      if (self->cluster_->mode() == placement::placement_mode::disabled) {
-        return self->fail_as_disabled();
-      }
+      // change_members() can tell whether this node has been removed meanwhile.
+      const bool may_have_left = next == &node_change::remove && !self->is_placed();
+      if (why.code != error_code::ok && !may_have_left) return self->done_(why);
       self->cluster_->read([&](const placement::directory& state) { self->note(state); });
       ((*self).*next)();
     });
   }
 
-  /// The record comes first, or the directory's leader would remove the learner as unwanted.
   void add() {
     if (!split_address(address_)) {
       return fail(error_code::invalid_argument, "needs an address of the form host:port");
     }
+    if (!is_placed()) return add_voter();
     if (!record_) {
       if (is_in_a_plain_group()) return fail(error_code::change_pending, "is still being removed");
       if (rejects_address()) return;
-      return propose(placement::register_node{id_, {}}, &node_change::join_directory);
     }
-    if (!nodes().configuration_of(placement::directory_group).contains(id_)) {
-      return join_directory();
+    if (!record_ || !nodes().configuration_of(placement::directory_group).contains(id_)) {
+      return introduce_node(via_.inside(), id_, address_, done_);
     }
     if (codec::is_same_address(nodes().address_of(id_), address_)) return done_({});
     fail(error_code::invalid_argument,
@@ -64,6 +61,7 @@ class node_change : public std::enable_shared_from_this<node_change> {
   }
 
   void remove() {
+    if (!is_placed()) return remove_member(done_);
     if (record_) return remove_record();
     if (is_in_a_plain_group()) return report_leaving();
     done_({});
@@ -72,19 +70,42 @@ class node_change : public std::enable_shared_from_this<node_change> {
   void replace() {
     if (address_.empty()) address_ = nodes().address_of(id_);
     if (!record_ || !split_address(address_)) return add();
-    const bool is_running =
-        id_ == facts_->self || (nodes().is_connected(id_) &&
-                                nodes().remembered()[id_].birth == record_->description.storage_id);
+    const bool has_its_disk = nodes().remembered()[id_].birth == record_->description.storage_id ||
+                              (!is_placed() && !record_->has_registered());
+    const bool is_running = id_ == facts_->self || (nodes().is_connected(id_) && has_its_disk);
     // A node that has not registered may have connected all the same, and then some peers expect
     // that disk. Only one that the directory's group has yet to add is known to have none.
     const bool is_being_added = !record_->has_registered() &&
                                 !nodes().configuration_of(placement::directory_group).contains(id_);
     if (is_running || is_being_added) return add();
-    if (!rejects_address()) remove_record();
+    if (rejects_address()) return;
+    if (is_placed()) return remove_record();
+    remove_member([self = shared_from_this()](const error& why) {
+      why.code == error_code::ok ? self->report_leaving() : self->done_(why);
+    });
   }
 
  private:
   [[nodiscard]] const peer_table& nodes() const { return *facts_->nodes; }
+
+  [[nodiscard]] bool is_placed() const {
+    return cluster_->mode() != placement::placement_mode::every_node;
+  }
+
+  void add_voter() {
+    member_request asked;
+    asked.wanted.changes.push_back({raft::change_kind::add_voter, id_, address_});
+    change_members(via_, std::move(asked), [done = done_](error why, change_progress progress) {
+      done(progress == change_progress::assigned ? error{} : std::move(why));
+    });
+  }
+
+  void remove_member(std::function<void(error)> done) {
+    member_request asked{.group = {}, .wanted = {}, .is_resumed = true};
+    asked.wanted.changes.push_back({raft::change_kind::remove, id_, {}});
+    change_members(via_, std::move(asked),
+                   [done = std::move(done)](error why, auto) { done(std::move(why)); });
+  }
 
   /// The directory's leader checks this too, but only after the node's record has changed.
   [[nodiscard]] bool rejects_address() const {
@@ -112,13 +133,6 @@ class node_change : public std::enable_shared_from_this<node_change> {
     return std::ranges::any_of(groups_->all(), [this](const auto& entry) {
       return !entry->is_shard() && nodes().configuration_of(entry->id()).contains(id_);
     });
-  }
-
-  void join_directory() {
-    codec::membership_request wanted;
-    wanted.changes.push_back({raft::change_kind::add_learner, id_, address_});
-    backend_->change(std::string(codec::directory_group_name), std::move(wanted), join_timeout,
-                     true, [done = done_](const result& r) { done(r ? error{} : r.error()); });
   }
 
   void remove_record() {
@@ -159,17 +173,11 @@ class node_change : public std::enable_shared_from_this<node_change> {
   void fail(error_code code, const std::string& why) const {
     done_({code, "node " + to_string(id_) + " " + why, {}});
   }
-  void fail_as_disabled() const {
-    done_({error_code::refused,
-           "placement is disabled: change the members of each fixed group. Shards and the groups "
-           "of kinds follow those, so add one if the program has none",
-           {}});
-  }
 
+  node& via_;  ///< a node that stops fails what a call waits for
   std::shared_ptr<const node_facts> facts_;
   std::shared_ptr<const local_groups> groups_;
   std::shared_ptr<cluster_directory> cluster_;
-  std::shared_ptr<local_backend> backend_;
   raft::node_id id_;
   std::string address_;
   std::function<void(error)> done_;
@@ -182,8 +190,21 @@ class node_change : public std::enable_shared_from_this<node_change> {
 
 }  // namespace
 
+void introduce_node(const node::internals& via, raft::node_id id, const std::string& address,
+                    std::function<void(error)> done) {
+  auto join = [backend = via.backend, id, address,
+               done = std::move(done)](const directory_result& recorded) {
+    if (recorded.why.code != error_code::ok) return done(recorded.why);
+    codec::membership_request wanted;
+    wanted.changes.push_back({raft::change_kind::add_learner, id, address});
+    backend->change(std::string(codec::directory_group_name), wanted, join_timeout,
+                    [done](const result& r) { done(r ? error{} : r.error()); });
+  };
+  via.cluster->propose(placement::register_node{id, {}}, std::nullopt, std::move(join));
+}
+
 void add_node(node& via, raft::node_id id, std::string address, std::function<void(error)> done) {
-  std::make_shared<node_change>(via.inside(), id, std::move(address), std::move(done))
+  std::make_shared<node_change>(via, id, std::move(address), std::move(done))
       ->read_then(&node_change::add);
 }
 
@@ -216,13 +237,13 @@ error check_no_unregistered(node& via, raft::node_id id, const std::set<std::str
 }
 
 void remove_node(node& via, raft::node_id id, std::function<void(error)> done) {
-  std::make_shared<node_change>(via.inside(), id, std::string{}, std::move(done))
+  std::make_shared<node_change>(via, id, std::string{}, std::move(done))
       ->read_then(&node_change::remove);
 }
 
 void replace_node(node& via, raft::node_id id, std::string address,
                   std::function<void(error)> done) {
-  std::make_shared<node_change>(via.inside(), id, std::move(address), std::move(done))
+  std::make_shared<node_change>(via, id, std::move(address), std::move(done))
       ->read_then(&node_change::replace);
 }
 

@@ -63,7 +63,7 @@ class pending_registration : public std::enable_shared_from_this<pending_registr
     if (std::exchange(has_proposed_, true)) {
       return fail({error_code::no_leader, "the app was removed meanwhile; try again", {}});
     }
-    if (parts_.cluster->mode() == placement::placement_mode::disabled) return plan({});
+    if (parts_.cluster->mode() == placement::placement_mode::every_node) return plan({});
     collect_reports(parts_, *others_,
                     [self = shared_from_this()](auto reports) { self->plan(std::move(reports)); });
   }

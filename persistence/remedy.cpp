@@ -14,8 +14,7 @@ std::string remedy_for(status_code code) {
       // A node that cannot read its data cannot know whether any other node has it.
       if (!server_wording::is_on()) {
         return "keep this directory, which may be the only copy. If the other nodes have all data, "
-               "remove this node with node::change_members() and add it again with an empty "
-               "directory";
+               "open this node with an empty directory, and call node::replace_node() on another";
       }
       return "keep this directory, which may be the only copy. If the cluster has other nodes, "
              "troupectl doctor checks whether they have all data, see \"Replace a disk\" in "

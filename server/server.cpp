@@ -169,6 +169,10 @@ http::placement_source placement_source_of(const std::shared_ptr<node>& running)
     groups::collect_reports(running->inside(), *running->inside().others, std::move(done));
   };
   from.addresses = [running] { return running->inside().facts->nodes->addresses(); };
+  from.change_members = [running](auto group, auto wanted, bool is_resumed, auto done) {
+    groups::change_members(*running, {std::move(group), std::move(wanted), false, is_resumed},
+                           [done = std::move(done)](error why, auto) { done(std::move(why)); });
+  };
   from.add_node = [running](auto id, auto address, auto done) {
     groups::add_node(*running, id, std::move(address), std::move(done));
   };

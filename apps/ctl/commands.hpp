@@ -35,7 +35,6 @@ void add_group_commands(CLI::App& app, command& selected);
 void add_call_commands(CLI::App& group, command& selected);
 void add_control_commands(CLI::App& group, command& selected);
 void add_member_commands(CLI::App& app, command& selected);
-void add_replace_command(CLI::App& member, command& selected);
 void add_node_commands(CLI::App& app, command& selected);
 void add_placement_commands(CLI::App& app, command& selected);
 void add_move_command(CLI::App& group, command& selected);

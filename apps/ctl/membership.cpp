@@ -32,37 +32,8 @@ std::string_view name_of(member_op op) {
       return "demote";
     case member_op::remove:
       return "remove";
-    case member_op::update:
-      return "update";
   }
   return "";
-}
-
-/// The member as it is shown, null when it is none.
-const json* find_member(const json& shown, std::uint64_t id) {
-  for (const auto& member : shown.at("members")) {
-    if (member.at("id") == id) return &member;
-  }
-  return nullptr;
-}
-
-bool is_done(const json& shown, const member_change& change) {
-  const auto* member = find_member(shown, change.id);
-  const auto role = member == nullptr ? "none" : member->at("role").get<std::string>();
-  switch (change.op) {
-    case member_op::add:
-      return role == (change.voter ? "voter" : "learner") &&
-             member->at("address") == change.address;
-    case member_op::promote:
-      return role == "voter";
-    case member_op::demote:
-      return role == "learner" || role == "outgoing";
-    case member_op::remove:
-      return role == "none" || role == "outgoing";
-    case member_op::update:
-      return false;
-  }
-  return false;
 }
 
 }  // namespace
@@ -121,45 +92,6 @@ json body_of(const member_changes& changes, const std::string& transition) {
   json body{{"changes", std::move(elements)}};
   if (!transition.empty()) body["transition"] = transition;
   return body;
-}
-
-bool is_done(const json& shown, const member_changes& changes, const std::string& transition) {
-  const bool may_be_joint = transition == "explicit";
-  if (!shown.at("committed").get<bool>()) return false;
-  if (shown.at("joint").get<bool>() && !may_be_joint) return false;
-  return std::all_of(changes.begin(), changes.end(),
-                     [&](const auto& change) { return is_done(shown, change); });
-}
-
-bool is_recorded(const json& shown, const member_changes& changes) {
-  return std::ranges::all_of(changes, [&](const member_change& change) {
-    const auto* member = find_member(shown, change.id);
-    if (member == nullptr || change.op == member_op::remove) {
-      return member == nullptr && change.op == member_op::remove;
-    }
-    return change.op == member_op::add || member->at("voter") == (change.op == member_op::promote);
-  });
-}
-
-bool is_settled(const json& shown) {
-  return shown.at("committed").get<bool>() && !shown.at("joint").get<bool>();
-}
-
-presence presence_of(const json& shown, std::uint64_t id, std::uint64_t index) {
-  const auto* member = find_member(shown, id);
-  if (member == nullptr || member->at("role") == "outgoing") return presence::none;
-  const auto& match = member->at("match");
-  const bool votes = member->at("role") == "voter";
-  const bool is_there = match.is_number_unsigned() && match >= index;
-  if (!is_there) return votes ? presence::gone : presence::silent;
-  return votes && is_settled(shown) ? presence::voting : presence::receiving;
-}
-
-std::uint64_t last_of(const json& shown) {
-  for (const auto& member : shown.at("members")) {
-    if (member.at("state") == "leader") return member.at("match").get<std::uint64_t>();
-  }
-  return 0;
 }
 
 bool is_worth_another_try(const failure& failed) {

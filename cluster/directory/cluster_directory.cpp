@@ -63,7 +63,7 @@ class replicated_directory final : public cluster_directory {
   }
 
   [[nodiscard]] placement::placement_mode mode() const override {
-    auto found = placement::placement_mode::disabled;
+    auto found = placement::placement_mode::every_node;
     view_->read([&](const placement::directory& state) { found = state.mode; });
     return found;
   }

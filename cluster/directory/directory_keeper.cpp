@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "actors/callback.hpp"
 #include "actors/gather.hpp"
 #include "cluster/directory/app_table.hpp"
+#include "cluster/directory/level_check.hpp"
 #include "cluster/directory/record_rules.hpp"
 
 namespace troupe::groups {
@@ -14,28 +14,26 @@ namespace {
 constexpr std::size_t corrections_max = 2'048;
 /// Comparing the records takes time in proportion to the groups, so more of them make it rarer.
 constexpr std::chrono::microseconds pause_per_recorded_group{50};
-constexpr std::chrono::seconds member_change_timeout{5};
-constexpr std::chrono::seconds following_max{5};
 
 node_source source_of(const placement::directory& state) {
   if (state.nodes.empty()) return node_source::unknown;
-  return state.mode == placement::placement_mode::disabled ? node_source::all_groups
-                                                           : node_source::directory_only;
+  return state.decides_members() ? node_source::directory_only : node_source::all_groups;
+}
+
+/// Such a node waits for its groups to converge.
+bool has_leaving_node(const placement::directory& state) {
+  return state.roles &&
+         std::ranges::any_of(state.nodes, [](const auto& node) { return node.second.is_draining; });
 }
 
 }  // namespace
 
-directory_keeper::directory_keeper(const cluster_parts& node,
-                                   std::shared_ptr<local_backend> backend,
-                                   std::shared_ptr<neighbours> others,
-                                   std::function<bool()> is_adding)
+directory_keeper::directory_keeper(const cluster_parts& node, std::function<bool()> is_adding)
     : facts_(node.facts),
       groups_(node.groups),
       cluster_(node.cluster),
       apps_(node.apps),
       monitors_(node.monitors),
-      backend_(std::move(backend)),
-      follower_(std::make_shared<directory_follower>(node, backend_, std::move(others))),
       is_adding_(std::move(is_adding)) {}
 
 directory_keeper::~directory_keeper() {
@@ -43,45 +41,21 @@ directory_keeper::~directory_keeper() {
 }
 
 void directory_keeper::start(caf::actor_system& system) {
-  follower_->serve();
   subscription_ = cluster_->subscribe(
       [inbox = inbox_, cluster = cluster_, nodes = facts_->nodes](const directory_change& change) {
         // A change of leadership names nothing.
-        if (!change.is_reloaded && !change.has_nodes_or_apps && !change.groups.empty()) return;
-        cluster->read([&](const auto& state) { nodes->set_source(source_of(state)); });
-        inbox.post([](directory_events& events) { events.has_changes = true; });
+        bool is_relevant = change.is_reloaded || change.has_nodes_or_apps || change.groups.empty();
+        cluster->read([&](const auto& state) {
+          if (is_relevant) nodes->set_source(source_of(state));
+          is_relevant = is_relevant || has_leaving_node(state);
+        });
+        if (is_relevant) inbox.post([](directory_events& events) { events.has_changes = true; });
       });
   loop_.start(system, [this](clock::time_point now) { return step(now); });
-  is_started_ = true;
 }
 
 void directory_keeper::stop() {
   loop_.stop_and_wait();
-  std::call_once(stopped_, [this] {
-    receive(inbox_.take(), {});
-    for (const auto& each : std::exchange(waiting_, {})) actors::call_back(each.done);
-  });
-}
-
-void directory_keeper::change_members(const std::string& group, codec::membership_request wanted,
-                                      std::function<void(error)> done) {
-  const auto follow = [follower = follower_, inbox = inbox_,
-                       is_started = is_started_.load()](const std::function<void()>& then) {
-    const auto wait = [&then](directory_events& events) { events.waiting.push_back(then); };
-    if (!is_started || !follower->can_follow() || !inbox.post(wait)) then();
-  };
-  const bool adds_node =
-      std::ranges::any_of(wanted.changes, [](const auto& each) { return !each.address.empty(); });
-  auto change = [backend = backend_, follow, group, wanted = std::move(wanted),
-                 done = std::move(done)] {
-    backend->change(group, wanted, member_change_timeout, true, [follow, done](const result& r) {
-      if (!r) return actors::call_back(done, r.error());
-      follow([done] { actors::call_back(done, error{}); });
-    });
-  };
-  // As long as the directory has a former member, its id stands for the old data directory.
-  if (adds_node && follower_->is_behind()) return follow(std::move(change));
-  change();
 }
 
 clock::time_point directory_keeper::step(clock::time_point now) {
@@ -91,12 +65,9 @@ clock::time_point directory_keeper::step(clock::time_point now) {
   for (const auto& [id, outcome] : nodes.reaches(now)) {
     if (outcome > reach::responds) unreachable.push_back(id);
   }
-  const inputs current{nodes.groups_version(), apps_->revision(), is_adding_(), unreachable};
-  if (std::exchange(seen_, current) != current) {
-    is_dirty_ = true;
-    check_at_ = now;
-  }
-  auto next = follow_groups(now);
+  const inputs current{nodes.groups_version(), apps_->revision(), is_adding_(), unreachable,
+                       may_take_over()};
+  if (std::exchange(seen_, current) != current) is_dirty_ = true;
   if (is_dirty_ && in_flight_ == request::none && now >= retry_at_) {
     if (nodes.configuration_of(placement::directory_group).contains(facts_->self)) {
       correct_records(unreachable);
@@ -105,8 +76,8 @@ clock::time_point directory_keeper::step(clock::time_point now) {
     const auto recorded = std::ssize(groups_->all());
     retry_at_ = now + (pause_per_recorded_group * recorded);
   }
-  if (is_dirty_ && now < retry_at_) next = std::min(next, retry_at_);
-  return std::min(next, now + (facts_->tick * facts_->heartbeat_ticks));
+  const auto next = now + (facts_->tick * facts_->heartbeat_ticks);
+  return is_dirty_ && now < retry_at_ ? std::min(next, retry_at_) : next;
 }
 
 void directory_keeper::receive(directory_events events, clock::time_point now) {
@@ -115,37 +86,10 @@ void directory_keeper::receive(directory_events events, clock::time_point now) {
     has_caught_up_ = std::exchange(in_flight_, request::none) == request::read && *has_succeeded;
     if (!*has_succeeded) retry_at_ = now + timeout();
   }
-  if (const auto has_followed = events.has_followed) {
-    follow_at_ = *has_followed ? now : now + facts_->tick;
-    for (auto& each : waiting_) {
-      if (*has_followed && each.is_asked_for) each.until = now;
-    }
-  }
-  for (auto& done : events.waiting) waiting_.push_back({now + following_max, std::move(done)});
 }
 
-/// Returns when the follower's next step is due.
-clock::time_point directory_keeper::follow_groups(clock::time_point now) {
-  // Nobody waits after an announced change of voters, a rescue or an interrupted change.
-  if (waiting_.empty() && now >= check_at_ && follower_->is_behind()) {
-    check_at_ = now + timeout();
-    waiting_.push_back({now + following_max, [] {}});
-  }
-  const bool can_follow = !waiting_.empty() && follower_->can_follow();
-  std::erase_if(waiting_, [&](const waiter& each) {
-    const bool is_over = !can_follow || now >= each.until;
-    if (is_over) actors::call_back(each.done);
-    return is_over;
-  });
-  if (waiting_.empty()) return actors::loop_actor::idle;
-  if (now >= follow_at_) {
-    for (auto& each : waiting_) each.is_asked_for = true;
-    follower_->follow([inbox = inbox_](bool has_followed) {
-      inbox.post([=](directory_events& events) { events.has_followed = has_followed; });
-    });
-    follow_at_ = actors::loop_actor::idle;
-  }
-  return follow_at_;
+bool directory_keeper::may_take_over() const {
+  return directory_supports(*groups_, codec::feature::assigned_roles);
 }
 
 placement::node_description directory_keeper::describe_node() const {
@@ -172,7 +116,8 @@ void directory_keeper::correct_records(const placement::node_list& unreachable) 
   actual_groups actual{{},
                        [&](raft::group_id id) { return nodes.configuration_of(id); },
                        [&](raft::group_id id) { return nodes.founding_of(id).is_founded; },
-                       unreachable};
+                       unreachable,
+                       may_take_over()};
   for (const auto& entry : term ? groups_->all() : std::vector<group_entry_ptr>{}) {
     if (!entry->is_shard()) actual.plain.emplace(entry->id(), entry->name());
   }

@@ -7,7 +7,6 @@
 
 #include "cluster/directory/app_table.hpp"
 #include "cluster/directory/cluster_directory.hpp"
-#include "cluster/directory/directory_follower.hpp"
 #include "cluster/directory/reconciler.hpp"
 #include "groups/requests/shard_names.hpp"
 #include "persistence/wording.hpp"
@@ -124,17 +123,12 @@ class directory_placement final : public group_placement {
     return std::make_unique<reconciler>(facts_, groups_, directory_, spec);
   }
 
-  [[nodiscard]] bool prepare_change(raft::group_id group, const raft::configuration& from,
-                                    const raft::configuration& to) override {
-    return prepare_directory(*facts_, *groups_, *directory_, group, from, to);
-  }
-
   [[nodiscard]] bool has_moved_from(raft::group_id id, codec::generation recorded,
                                     raft::node_id node) const override {
     bool has_moved = false;
     directory_->read([&](const placement::directory& state) {
       const auto* group = placement::lookup(state.groups, id);
-      has_moved = state.mode != placement::placement_mode::disabled && group != nullptr &&
+      has_moved = state.mode != placement::placement_mode::every_node && group != nullptr &&
                   group->is_placed() && group->generation > recorded && !group->counts_on(node);
     });
     return has_moved;

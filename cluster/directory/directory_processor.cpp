@@ -7,6 +7,7 @@
 #include "actors/recent_events.hpp"
 #include "cluster/placement/directory/apply.hpp"
 #include "cluster/placement/format/entries.hpp"
+#include "codec/applied_level.hpp"
 #include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "raft/invariant.hpp"
@@ -55,6 +56,7 @@ std::optional<codec::feature> feature_needed_by(const placement::command& asked)
     return codec::feature::start_records;
   }
   if (std::holds_alternative<placement::set_members>(asked)) return codec::feature::cluster_members;
+  if (std::holds_alternative<placement::take_over>(asked)) return codec::feature::assigned_roles;
   if (std::holds_alternative<placement::hold_groups>(asked)) return codec::feature::group_holds;
   if (std::holds_alternative<placement::place_kind>(asked)) return codec::feature::kind_layouts;
   if (const auto* move = std::get_if<placement::move_group>(&asked); move && move->is_small) {
@@ -103,7 +105,7 @@ class directory_processor final : public processor {
     const auto decoded = placement::decode_entry(entry.data.view());
     if (!decoded) return reply::refused(decoded.error().what);
     if (const auto needed = feature_needed_by(decoded->command);
-        needed && !codec::supports(entry.level, *needed)) {
+        needed && !codec::supports(codec::applied_level(), *needed)) {
       return reply::refused("the directory is not at feature level " +
                             std::to_string(static_cast<int>(*needed)) + " yet");
     }
@@ -118,7 +120,7 @@ class directory_processor final : public processor {
       static_cast<void>(apply_to(*working, clock, placement::reset_after_rescue{}, batch));
     }
     const auto event = leads_ ? event_of(working->state, decoded->command) : std::nullopt;
-    const auto outcome = apply_to(*working, clock, decoded->command, batch, entry.level);
+    const auto outcome = apply_to(*working, clock, decoded->command, batch, codec::applied_level());
     if (event && outcome) {
       actors::note_event(event->what, codec::kind_named_by(event->group), event->group);
     }

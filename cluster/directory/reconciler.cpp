@@ -3,18 +3,27 @@
 #include <algorithm>
 #include <utility>
 
-#include "cluster/directory/directory_follower.hpp"
 #include "cluster/directory/level_check.hpp"
 
 namespace troupe::groups {
 namespace {
 
 /// Restore and rescue hold groups or pause placement, and then change configurations themselves.
-/// Either lets only the moves in progress finish.
+/// Either lets only the moves in progress finish, as is the rule where every node holds the group.
 bool is_reconciled(const placement::directory& state, const placement::group_record& group) {
-  if (state.mode == placement::placement_mode::disabled) return state.is_following(group);
+  if (!state.decides_members()) return state.is_following(group);
   return !group.is_converged ||
          (state.mode == placement::placement_mode::running && !state.is_held(group.id));
+}
+
+/// Whether a rescue on this node has given that node up, and it is not back. A rescue changes one
+/// group at a time, so the records may still list such a node. No group may add it again for that.
+bool is_away_since_rescue(const peer_table& nodes, raft::node_id id) {
+  const auto rescued = nodes.rescues().made;
+  if (rescued.given_up.empty() || nodes.is_connected(id)) return false;
+  const auto known = nodes.remembered();
+  const auto node = known.find(id);
+  return node != known.end() && rescued.names({id, node->second.birth});
 }
 
 }  // namespace
@@ -79,17 +88,22 @@ void reconciler::report_converged(const placement::report_converged& report) {
       [in_flight = std::move(in_flight)](const directory_result&) mutable { in_flight.reset(); });
 }
 
-/// Once placement is enabled, the next step of the reconciler would undo such a change.
+/// The directory would not know of such a change, and the reconciler would undo it.
 error reconciler::objection_to(const codec::membership_request& wanted,
                                const raft::core& core) const {
-  if (cluster_->mode() == placement::placement_mode::disabled) return {};
+  bool decides = false;
+  cluster_->read([&](const placement::directory& state) { decides = state.decides_members(); });
   const bool is_left_alone = !desired();
   const bool is_allowed = std::ranges::all_of(wanted.changes, [&](const codec::wanted_change& c) {
     const bool keeps_members = c.kind != raft::change_kind::remove && core.peers().contains(c.id);
     // This brings a new node's address to the others.
     const bool adds_node = spec_.id == placement::directory_group &&
                            c.kind == raft::change_kind::add_learner && !c.address.empty();
-    return c.kind == raft::change_kind::update || adds_node || (is_left_alone && keeps_members);
+    // A node that is lost during an upgrade keeps the directory from taking over.
+    const bool drops_lost = !decides && c.kind == raft::change_kind::remove &&
+                            c.id != facts_->self && !facts_->nodes->is_connected(c.id);
+    return c.kind == raft::change_kind::update || adds_node || drops_lost ||
+           (is_left_alone && keeps_members);
   });
   const bool leads = core.soft().role == raft::role::leader;
   if (is_allowed && (!leads || core.status().peers_applied)) return {};
@@ -97,6 +111,12 @@ error reconciler::objection_to(const codec::membership_request& wanted,
     // The entry must carry the newest generation, which is known only then.
     return {error_code::change_pending,
             "group '" + spec_.name + "': the last membership change is not applied yet",
+            {}};
+  }
+  if (cluster_->mode() == placement::placement_mode::every_node) {
+    return {error_code::refused,
+            "group '" + spec_.name + "': the directory decides its members; " +
+                (decides ? "use troupectl member" : "finish the upgrade to change them"),
             {}};
   }
   return {error_code::refused,
@@ -160,6 +180,12 @@ reconciler::step reconciler::next_step(raft::core& core, codec::generation recor
     case step_kind::report_converged:
       report_converged({group->id, group->generation, view.configured});
       return {.next_at = now + facts_->election_timeout()};
+    case step_kind::change_voters:
+      cluster_->read([&](const placement::directory& state) {
+        if (!state.stays_joint(*group)) return;
+        wanted.change.transition = raft::joint_transition::explicit_leave;
+      });
+      break;
     default:
       break;
   }

@@ -15,7 +15,7 @@ bool are_recorded(const placement::directory& state, const placement::node_list&
          std::ranges::all_of(nodes, [&](raft::node_id id) { return state.nodes.contains(id); });
 }
 
-/// A larger cluster works without apps and placement, and must not fill the log with attempts.
+/// A larger cluster must not fill the log with attempts.
 bool has_room_for_node(const placement::directory& state) {
   return state.nodes.size() < placement::nodes_max;
 }
@@ -31,8 +31,11 @@ void correct_plain_groups(const placement::directory& state, const actual_groups
     if (state.group_ids.contains(name) || state.groups.size() >= placement::many_groups_max) {
       continue;
     }
-    auto voters = actual.configuration_of(id).voters;
-    if (are_recorded(state, voters)) commands.emplace_back(adoption(id, name, std::move(voters)));
+    auto peers = actual.configuration_of(id);
+    if (state.roles) peers = recorded_part(state, peers);
+    if (!are_recorded(state, peers.voters)) continue;
+    commands.emplace_back(state.roles ? placement::adopt_group{id, name, peers, std::nullopt}
+                                      : adoption(id, name, peers.voters));
   }
   for (const auto& [id, group] : state.groups) {
     if (group.is_placed() || actual.plain.contains(id) || actual.is_founded(id)) continue;
@@ -80,15 +83,63 @@ void correct_voters(const placement::directory& state, const actual_groups& actu
   }
 }
 
+/// Until the directory has taken over, its records describe the groups.
+void describe_members(const placement::directory& state, const actual_groups& actual,
+                      const raft::configuration& members, correction_list& commands) {
+  for (const auto id : actual.unreachable) {
+    // It cannot register itself, and no group that it votes in could be recorded.
+    if (members.contains(id) && !state.nodes.contains(id) && has_room_for_node(state)) {
+      commands.emplace_back(placement::register_node{id, {}});
+    }
+  }
+  correct_voters(state, actual, members, commands);
+  for (const auto& [id, node] : state.nodes) {
+    if (!members.contains(id)) commands.emplace_back(placement::remove_node{id});
+  }
+}
+
+/// Only if all fixed groups have the same members. A difference may be a restore's, or this node's
+/// replica may be behind, so then the first change of members takes over, with the leaders' word.
+void take_over_if_uniform(const placement::directory& state, const actual_groups& actual,
+                          const raft::configuration& members, correction_list& commands) {
+  if (members != recorded_part(state, members)) return;
+  placement::take_over all;
+  for (const auto& [id, group] : state.groups) {
+    if (group.is_placed() || !state.is_run(group)) continue;
+    if (actual.configuration_of(id) != members) return;
+    all.actual[id] = members;
+  }
+  if (all.actual.contains(placement::directory_group)) commands.emplace_back(std::move(all));
+}
+
+void remove_leaving_nodes(const placement::directory& state, correction_list& commands) {
+  for (const auto& [id, node] : state.nodes) {
+    const auto may_vote = [&](const auto& group) {
+      return placement::has(group.second.possible_voters, id) && state.is_run(group.second);
+    };
+    if (node.is_draining && std::ranges::none_of(state.groups, may_vote)) {
+      commands.emplace_back(placement::remove_node{id});
+    }
+  }
+}
+
 }  // namespace
+
+raft::configuration recorded_part(const placement::directory& state, raft::configuration peers) {
+  if (peers.is_joint()) peers = raft::leave_joint(peers);
+  const auto is_unknown = [&](raft::node_id id) { return !state.nodes.contains(id); };
+  std::erase_if(peers.voters, is_unknown);
+  std::erase_if(peers.learners, is_unknown);
+  return peers;
+}
 
 std::optional<placement::register_node> registration(const placement::directory& state,
                                                      raft::node_id self,
                                                      placement::node_description own,
                                                      bool is_adding) {
   const auto* record = placement::lookup(state.nodes, self);
-  // Under placement only an operator adds nodes. One without a record is being removed.
-  if (record == nullptr && state.mode != placement::placement_mode::disabled) return std::nullopt;
+  // Only an operator adds nodes. One without a record is being removed.
+  if (record == nullptr && state.decides_members()) return std::nullopt;
   if (record == nullptr && !has_room_for_node(state)) return std::nullopt;
   if (record != nullptr && is_adding) {
     const auto& known = record->description;
@@ -108,16 +159,11 @@ correction_list corrections(const placement::directory& state, const actual_grou
   correct_plain_groups(state, actual, commands);
   drop_given_up_voters(state, commands);
   const auto members = actual.configuration_of(placement::directory_group);
-  if (state.mode == placement::placement_mode::disabled && !members.voters.empty()) {
-    for (const auto id : actual.unreachable) {
-      // It cannot register itself, and no group that it votes in could be recorded.
-      if (members.contains(id) && !state.nodes.contains(id) && has_room_for_node(state)) {
-        commands.emplace_back(placement::register_node{id, {}});
-      }
-    }
-    correct_voters(state, actual, members, commands);
-    for (const auto& [id, node] : state.nodes) {
-      if (!members.contains(id)) commands.emplace_back(placement::remove_node{id});
+  if (state.roles) remove_leaving_nodes(state, commands);
+  if (!state.decides_members() && !members.voters.empty()) {
+    describe_members(state, actual, members, commands);
+    if (commands.empty() && actual.may_take_over) {
+      take_over_if_uniform(state, actual, members, commands);
     }
   }
   if (commands.size() > commands_max) commands.resize(commands_max);

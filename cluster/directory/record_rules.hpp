@@ -20,6 +20,9 @@ std::optional<placement::register_node> registration(const placement::directory&
                                                      placement::node_description own,
                                                      bool is_adding);
 
+/// The stable configuration that `peers` is or leads to, without the nodes that have no record.
+raft::configuration recorded_part(const placement::directory& state, raft::configuration peers);
+
 /// What the directory's leader knows from its own replicas.
 struct actual_groups {
   std::map<raft::group_id, std::string> plain;  ///< those that run here, including the directory
@@ -28,11 +31,13 @@ struct actual_groups {
   /// False for a plain group after its removal.
   std::function<bool(raft::group_id)> is_founded;
   placement::node_list unreachable;
+  bool may_take_over = false;  ///< the directory's feature level allows it
 };
 
-/// For the directory's leader. Records plain groups and their removal. While placement is disabled,
-/// it also records every group's voters, and which nodes are members. Ask again once the commands
-/// are applied: some depend on others, and at most `commands_max` are returned.
+/// For the directory's leader. Records plain groups and their removal, and removes the nodes that
+/// have left their groups. Until the directory has taken over, it also records every group's
+/// voters, and which nodes are members. Ask again once the commands are applied: some depend on
+/// others, and at most `commands_max` are returned.
 std::vector<placement::command> corrections(const placement::directory& state,
                                             const actual_groups& actual, std::size_t commands_max);
 

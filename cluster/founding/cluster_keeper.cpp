@@ -340,7 +340,6 @@ class keeper {
       for (const auto& [id, peer] : peers_) compare_foundings(id);
     }
     table().set_founding_waits_for(awaited_nodes(founder_.obstacles(), table().addresses()));
-    table().set_oldest_group(founder_.oldest());
     const bool waits = waits_to_be_added();
     unfounded_.clear();
     is_settled_ = true;

@@ -189,13 +189,10 @@ void founder::learn(raft::group_id group, const codec::group_record& other) {
 // ---- deciding -----------------------------------------------------------------------------------
 
 raft::group_id founder::anchor() const {
-  const auto record = state_.groups.find(directory_);
+  const auto own = state_.groups.find(directory_);
   const bool has_directory =
-      record != state_.groups.end() && record->second.is_registered && record->second.founded;
-  return has_directory ? directory_ : oldest();
-}
-
-raft::group_id founder::oldest() const {
+      own != state_.groups.end() && own->second.is_registered && own->second.founded;
+  if (has_directory) return directory_;
   std::optional<std::pair<std::uint32_t, raft::group_id>> oldest;
   for (const auto& [id, record] : state_.groups) {
     if (!record.is_registered || !record.founded || id == directory_) continue;
@@ -331,7 +328,10 @@ void founder::confirm(raft::group_id group, const codec::confirmation& own,
   }
   const bool is_unanimous = std::ranges::all_of(
       present, [&](raft::node_id id) { return matches(record_of(id, group)->confirmed); });
-  if (is_unanimous) found(record, own.value);
+  if (!is_unanimous) return;
+  found(record, own.value);
+  // A new cluster has no group that only a skipped node knows, so later ones need not wait for it.
+  state_.is_complete = true;
 }
 
 codec::founding_state founder::step(const founding_inputs& inputs) {
@@ -348,12 +348,8 @@ codec::founding_state founder::step(const founding_inputs& inputs) {
   if (all_reported && !std::exchange(state_.is_complete, true)) ++version_;
   if (deciders->uses_entries && !(inputs.anchor && inputs.anchor->leads)) return entry;
 
-  const bool may_found_directory =
-      deciders->uses_entries || (deciders->anchor.is_none() && all_reported);
   for (const auto& [id, record] : state_.groups) {
-    if (record.founded || !record.is_registered || (id == directory_ && !may_found_directory)) {
-      continue;
-    }
+    if (record.founded || !record.is_registered) continue;
     auto latest = record.confirmed;
     bool is_wanted_by_all = true;
     for (const auto node : *present) {

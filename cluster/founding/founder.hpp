@@ -13,8 +13,6 @@
 // leader commits an entry, for which a majority is enough. Without an anchor, each member confirms
 // durably, and the group is founded once all have. Both are Paxos with the electorate as the
 // ballot: a value that an earlier electorate may have chosen is always carried over.
-//
-// The directory is founded by an entry, or by all nodes if none of them was skipped.
 #pragma once
 
 #include <cstdint>
@@ -91,8 +89,6 @@ class founder {
   [[nodiscard]] std::uint64_t version() const { return version_; }
   /// None while no registered group is founded.
   [[nodiscard]] raft::group_id anchor() const;
-  /// The oldest registered group other than the directory, if any is founded.
-  [[nodiscard]] raft::group_id oldest() const;
   [[nodiscard]] replica_start start_of(raft::group_id group) const;
   /// The groups in which `peer` holds a replica from another founding.
   [[nodiscard]] std::set<raft::group_id> conflicts_with(raft::node_id peer) const;

@@ -34,7 +34,7 @@ std::string why_no_new_cluster(const std::map<raft::node_id, obstacle>& obstacle
            worded(
                "; troupectl doctor shows the command. If no node has data, give all the same "
                "--members, and delete DIR/foundings here",
-               " by node::change_members(). If no node has data, give all the same "
+               " by node::add_node(). If no node has data, give all the same "
                "node_options::members, and delete the file foundings in this data directory");
   }
   if (const auto rejecting = nodes(obstacle::rejection); !rejecting.empty()) {

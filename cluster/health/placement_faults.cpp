@@ -33,7 +33,7 @@ placement_faults::placement_faults(const placement::directory& state) : state_(&
 }
 
 std::vector<std::string_view> placement_faults::of(const placement::group_record& group) const {
-  if (state_->mode == placement::placement_mode::disabled) return {};
+  if (state_->mode == placement::placement_mode::every_node) return {};
   const auto& voters = group.settled_voters;
   std::size_t up = 0;
   std::size_t most_in_a_zone = 0;

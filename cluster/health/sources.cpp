@@ -105,7 +105,7 @@ std::optional<placement_summary> summary_of(node_id source, const placement::dir
   if (state.nodes.empty()) return std::nullopt;
   placement_summary summary{.source = source,
                             .is_current = reports.groups.contains(placement::directory_group),
-                            .is_enabled = state.mode != placement::placement_mode::disabled,
+                            .is_enabled = state.mode != placement::placement_mode::every_node,
                             .is_paused = state.mode == placement::placement_mode::paused,
                             .replicas = state.replicas};
   for (const auto& [id, node] : state.nodes) {

@@ -193,7 +193,7 @@ std::string group_phrase(group_id id, const directory& state) {
 }  // namespace
 
 std::string_view name_of(placement_mode mode) {
-  if (mode == placement_mode::disabled) return "disabled";
+  if (mode == placement_mode::every_node) return "disabled";
   return mode == placement_mode::running ? "running" : "paused";
 }
 

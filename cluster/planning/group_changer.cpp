@@ -373,7 +373,7 @@ class group_changer::changes {
     change.was_created = true;
     ++in_flight_;
     backend_->barrier(
-        group, 2 * facts().election_timeout(), true, [inbox = inbox_, group](const result& r) {
+        group, 2 * facts().election_timeout(), [inbox = inbox_, group](const result& r) {
           events::progress progress{group, {}, r || r.error().code == error_code::unknown_group};
           if (!r && progress.is_final) {
             progress.why = removed_meanwhile(group);
@@ -413,7 +413,7 @@ class group_changer::changes {
   /// Placing takes time in proportion to all groups, so it is done for many new ones in advance.
   /// The error is what the creation waits for.
   raft::expected<placement::node_list, std::string> next_voters(const std::string& kind) {
-    const bool is_enabled = node_.cluster->mode() != placement::placement_mode::disabled;
+    const bool is_enabled = node_.cluster->mode() != placement::placement_mode::every_node;
     if (is_enabled && now_ >= reports_until_) {
       if (!std::exchange(is_collecting_, true)) {
         collect_reports(node_, *others_, [inbox = inbox_](placement::cluster_reports reports) {

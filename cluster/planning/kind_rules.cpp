@@ -195,7 +195,7 @@ group_step next_placing_step(const placement::directory& state, const std::strin
                              const codec::kind_layout& layout, bool is_expected) {
   if (!state.is_kind(kind)) return without_kind(state, kind, is_expected);
   if (state.layout_of(kind) == layout) return {group_step::action::finish};
-  const bool is_disabled = state.mode == placement::placement_mode::disabled;
+  const bool is_disabled = state.mode == placement::placement_mode::every_node;
   const auto obstacle =
       is_disabled
           ? placement::describe({placement::rejection_code::placement_disabled, {}, {}}, state)

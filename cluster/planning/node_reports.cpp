@@ -12,7 +12,9 @@
 #include "actors/gather.hpp"
 #include "cluster/directory/cluster_directory.hpp"
 #include "cluster/placement/format/report_format.hpp"
+#include "groups/group_problem.hpp"
 #include "groups/member/follower_lag.hpp"
+#include "groups/member/leader_preference.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -23,6 +25,23 @@ constexpr std::uint32_t reports_at_once_max = 32;  ///< every node may be survey
 /// RocksDB only guesses at its write buffer, and counts data that is not compacted yet.
 constexpr std::uint64_t size_error_bytes = 64U << 20U;
 constexpr std::uint64_t small_group_bytes = 1U << 20U;
+/// Long enough for the elections that a start brings about to be over.
+constexpr std::chrono::milliseconds share_after{10'000};
+/// A node that cannot catch up in some group must not undo an operator's transfers forever.
+constexpr std::chrono::minutes share_within{10};
+
+// The letters of a request. On the wire: do not change.
+constexpr char asks_for_wishes = 'w';
+constexpr char asks_for_no_groups = 'b';
+constexpr char has_its_share = 's';
+
+raft::bytes report_request(const std::optional<leader_question>& question, raft::node_id to) {
+  if (!question) return {};
+  std::string letters{asks_for_wishes};
+  if (question->is_brief) letters += asks_for_no_groups;
+  if (placement::has(question->served, to)) letters += has_its_share;
+  return raft::bytes(std::move(letters));
+}
 
 // ---- one node's report --------------------------------------------------------------------------
 
@@ -33,7 +52,21 @@ struct report_sources {
   std::weak_ptr<const persistence::state_store> states;  ///< the node closes it before it ends
   std::string data_directory;
   std::atomic<std::uint32_t> in_progress{0};
+  clock::time_point share_at = clock::now() + share_after;
+  std::atomic<bool> has_share{false};
 };
+
+void add_wishes(placement::node_report& node, const report_sources& sources) {
+  const auto wait = std::chrono::ceil<std::chrono::milliseconds>(sources.share_at - clock::now());
+  if (!sources.has_share && -wait < share_within) {
+    node.share_in_ms = static_cast<std::uint64_t>(std::max<std::int64_t>(wait.count(), 0));
+  }
+  if (sources.facts->election_priority == priority_of_leaders) return;
+  for (const auto& entry : sources.groups->all()) {
+    if (entry->leads_by_election()) node.elected.push_back(entry->id());
+  }
+  std::ranges::sort(node.elected);
+}
 
 /// Blocks.
 placement::node_report report_of_node(const report_sources& sources) {
@@ -91,9 +124,11 @@ void add_replica(placement::report_message& report, const group_entry& entry,
 }
 
 /// Blocks.
-void prepare_report(const report_sources& sources,
+void prepare_report(const report_sources& sources, bool has_wishes,
                     const actors::gather<placement::report_message>& all) {
-  all.update([node = report_of_node(sources)](auto& report) { report.node = node; });
+  auto node = report_of_node(sources);
+  if (has_wishes) add_wishes(node, sources);
+  all.update([&](auto& report) { report.node = std::move(node); });
   const auto states = sources.states.lock();
   for (const auto& entry : sources.groups->all()) {
     const auto member = entry->actor();
@@ -144,7 +179,18 @@ void serve_reports(neighbours& others, const cluster_parts& node, caf::actor_sys
   sources->cluster = node.cluster;
   sources->states = node.states;
   sources->data_directory = std::move(data_directory);
-  others.serve(report_part, [sources, &system](const raft::bytes&, completion done) {
+  others.serve(report_part, [sources, &system](const raft::bytes& request, completion done) {
+    const auto letters = request.view();
+    // The planner may mean this node's previous process.
+    if (letters.contains(has_its_share) && clock::now() >= sources->share_at) {
+      sources->has_share = true;
+    }
+    if (letters.contains(asks_for_no_groups)) {
+      placement::report_message brief;
+      brief.node.election_priority = sources->facts->election_priority;
+      add_wishes(brief.node, *sources);
+      return done(response{raft::bytes(encode_report(brief)), {}, {}});
+    }
     if (++sources->in_progress > reports_at_once_max) {
       --sources->in_progress;
       return done(
@@ -156,12 +202,15 @@ void serve_reports(neighbours& others, const cluster_parts& node, caf::actor_sys
           std::ranges::sort(report.node.unfit_to_lead);
           done(response{raft::bytes(encode_report(report)), {}, {}});
         });
-    actors::do_aside(system, [sources, all] { prepare_report(*sources, all); });
+    actors::do_aside(system, [sources, all, has_wishes = letters.contains(asks_for_wishes)] {
+      prepare_report(*sources, has_wishes, all);
+    });
   });
 }
 
 void collect_reports(const node_parts& node, const neighbours& others,
-                     std::function<void(placement::cluster_reports)> done) {
+                     std::function<void(placement::cluster_reports)> done,
+                     const std::optional<leader_question>& question) {
   auto asked = others.others();
   // A node that is down would delay every round by the whole timeout.
   std::erase_if(asked, [](const auto& other) { return !other.is_connected; });
@@ -179,9 +228,11 @@ void collect_reports(const node_parts& node, const neighbours& others,
     };
   };
   for (const auto& other : asked) {
-    others.ask(other.node, report_part, {}, report_timeout, add_from(other.node));
+    others.ask(other.node, report_part, report_request(question, other.node), report_timeout,
+               add_from(other.node));
   }
-  others.answer(report_part, {}, add_from(node.facts->self));
+  others.answer(report_part, report_request(question, node.facts->self),
+                add_from(node.facts->self));
 }
 
 }  // namespace troupe::groups

@@ -14,6 +14,8 @@
 #include "cluster/placement/planner/app_plan.hpp"
 #include "cluster/placement/planner/planner.hpp"
 #include "cluster/placement/wording.hpp"
+#include "cluster/planning/leader_rules.hpp"
+#include "cluster/planning/member_rules.hpp"
 #include "cluster/planning/node_reports.hpp"
 
 namespace troupe::groups {
@@ -23,6 +25,9 @@ namespace {
 constexpr double between_reports = 5;
 /// Moves that converge in quick succession share one plan.
 constexpr double between_plans = 0.2;
+/// While every node holds every group, the pause between reports is at most this, and a fifth of it
+/// while there is work.
+constexpr std::chrono::milliseconds between_questions{5'000};
 /// With very many groups, the pause is this many times as long as the plan took.
 constexpr int pause_per_planning = 10;
 /// How long a new app waits for further nodes to declare it. With placement enabled, each node that
@@ -68,14 +73,20 @@ class planner {
     // A plan must see the results of the previous one.
     if (!lead_ || is_proposing_) return never;
 
-    const bool is_enabled = node_.cluster->mode() != placement::placement_mode::disabled;
-    if (is_enabled && !is_collecting_ && now >= lead_->reports_due) request_reports();
+    const bool is_enabled = node_.cluster->mode() != placement::placement_mode::every_node;
+    if (std::exchange(lead_->is_enabled, is_enabled) != is_enabled) {
+      lead_->reports.reset();
+      lead_->reports_due = now;
+    }
     if (now >= lead_->apps_due) plan_apps(is_enabled);
-    if (proposals_.empty() && lead_->reports && now >= lead_->plan_due) plan_moves();
+    if (proposals_.empty() && lead_->reports && now >= lead_->plan_due) {
+      is_enabled ? plan_moves() : plan_roles();
+    }
+    if (!is_collecting_ && now >= lead_->reports_due) request_reports();
     if (!proposals_.empty()) send_proposals();
 
     auto next = lead_->apps_due;
-    if (is_enabled && !is_collecting_) next = std::min(next, lead_->reports_due);
+    if (!is_collecting_) next = std::min(next, lead_->reports_due);
     if (lead_->reports) next = std::min(next, lead_->plan_due);
     return is_proposing_ ? never : next;
   }
@@ -97,6 +108,8 @@ class planner {
     clock::time_point next_plan_at;  ///< the earliest, unless reports arrive
     std::optional<placement::cluster_reports> reports;
     bool are_reports_new = false;
+    bool is_enabled = false;             ///< placement, when the last step ran
+    leader_question question{true, {}};  ///< the next one, without placement
     bool has_work = true;  ///< the last plan has begun, or was waiting for, something
     std::map<std::string, waiting_app> waiting;
     std::set<std::string> logged;  ///< the problems that still exist
@@ -113,6 +126,8 @@ class planner {
     if (events.reports) is_collecting_ = false;
     if (!lead_) return;
     if (events.has_app_changes) lead_->apps_due = now_;
+    // A joining node may have registered.
+    if (events.has_app_changes && !lead_->is_enabled) lead_->reports_due = now_;
     if (events.has_failed.value_or(false)) {
       lead_->apps_due = std::min(lead_->apps_due, now_ + timeouts(between_plans));
     }
@@ -120,7 +135,7 @@ class planner {
     if (events.has_app_changes || (events.has_changes && lead_->has_work)) {
       lead_->plan_due = lead_->next_plan_at;
     }
-    if (events.reports) {
+    if (events.reports && (!asked_ || !lead_->is_enabled)) {
       lead_->reports = std::move(events.reports);
       lead_->are_reports_new = true;
       lead_->plan_due = now_;
@@ -130,10 +145,34 @@ class planner {
 
   void request_reports() {
     lead_->reports_due = now_ + timeouts(between_reports);
-    collect_reports(node_, *others_, [inbox = inbox_](placement::cluster_reports reports) {
+    asked_.reset();
+    if (!lead_->is_enabled) {
+      lead_->reports_due = now_ + question_pause();
+      lead_->reports.reset();
+      asked_ = std::exchange(lead_->question, {true, {}});
+      node_.cluster->read([&](const placement::directory& state) {
+        if (!awaits_promotion(state, [this](auto id) { return is_up(id); })) return;
+        asked_->is_brief = false;
+        ask_again_soon();
+      });
+    }
+    const auto post = [inbox = inbox_](placement::cluster_reports reports) {
       inbox.post([&](auto& events) { events.reports = std::move(reports); });
-    });
+    };
+    collect_reports(node_, *others_, post, asked_);
     is_collecting_ = true;
+  }
+
+  [[nodiscard]] clock::duration question_pause() const {
+    return std::min<clock::duration>(timeouts(between_reports), between_questions);
+  }
+
+  void ask_again_soon() {
+    lead_->reports_due = std::min(lead_->reports_due, now_ + (question_pause() / 5));
+  }
+
+  [[nodiscard]] bool is_up(raft::node_id id) const {
+    return id == node_.facts->self || node_.facts->nodes->is_connected(id);
   }
 
   /// `success` is logged if the directory applies the command.
@@ -225,7 +264,7 @@ class planner {
     }
     const auto state = node_.cluster->snapshot();
     // One app per plan, so that each sees the load of the one before.
-    const bool is_enabled = state->mode != placement::placement_mode::disabled;
+    const bool is_enabled = state->mode != placement::placement_mode::every_node;
     if (is_enabled && (!lead_->reports || !proposals_.empty())) return std::nullopt;
     auto voters =
         placement::place_new_groups(*state, lead_->reports.value_or(placement::cluster_reports{}),
@@ -273,6 +312,35 @@ class planner {
     }
   }
 
+  /// While every node holds every group, each round of reports serves one plan.
+  void plan_roles() {
+    const auto reports = *std::exchange(lead_->reports, std::nullopt);
+    for (const auto& [id, node] : reports.nodes) {
+      if (node.share_in_ms == 0) ask_again_soon();
+      if (node.share_in_ms.value_or(0) == 0) continue;
+      const auto wait = std::min<std::uint64_t>(*node.share_in_ms, between_questions.count());
+      lead_->reports_due = std::min(lead_->reports_due, now_ + std::chrono::milliseconds(wait));
+    }
+    if (asked_ && asked_->is_brief) {
+      if (!has_leader_wishes(reports)) return;
+      lead_->question.is_brief = false;
+      lead_->reports_due = now_;
+      return;
+    }
+    node_.cluster->read([&](const placement::directory& state) {
+      for (const auto& due : due_promotions(state, reports)) {
+        propose(due,
+                "node " + to_string(due.roles.begin()->first) + " has caught up, and is to vote");
+      }
+    });
+    auto [transfers, served] = plan_leaders(reports);
+    lead_->question.served = std::move(served);
+    if (!transfers.empty()) ask_again_soon();
+    for (const auto& transfer : transfers) {
+      if (const auto entry = node_.groups->find(transfer.group)) request(transfer, entry->name());
+    }
+  }
+
   void request(const placement::leader_transfer& transfer, const std::string& group) {
     const auto timeout =
         std::chrono::duration_cast<std::chrono::milliseconds>(timeouts(between_reports));
@@ -287,7 +355,7 @@ class planner {
     const auto entry = node_.groups->find(transfer.group);
     if (const auto member = entry ? entry->actor() : std::nullopt) {
       actors::send(*member,
-                   transfer_request{to_string(transfer.to), transfer.to, now_ + timeout, false,
+                   transfer_request{transfer.to, now_ + timeout,
                                     std::make_shared<actors::promise>(ignore, entry->not_taken())});
     }
   }
@@ -301,6 +369,7 @@ class planner {
   std::vector<std::pair<placement::command, std::string>> proposals_;  ///< of this step
   bool is_proposing_ = false;
   bool is_collecting_ = false;
+  std::optional<leader_question> asked_;  ///< in the last round of reports
   std::optional<leadership> lead_;
 };
 

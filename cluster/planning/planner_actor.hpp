@@ -1,6 +1,7 @@
 // planner_actor: while this node leads the directory, creates the apps that the nodes declare,
-// activates their versions and, once placement is enabled, carries out placement::make_plan().
-// Keeps nothing that a new leader needs. Independent of what a good plan is.
+// activates their versions, and carries out placement::make_plan(). While every node holds every
+// group, it only promotes learners (member_rules.hpp) and moves leaders (leader_rules.hpp). Keeps
+// nothing that a new leader needs. Independent of what a good plan is.
 //
 //   sends    proposals         to the directory, with the term in which they were planned
 //            forward_request   to every node for its report, once per round; to leaders to transfer

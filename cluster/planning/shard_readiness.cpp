@@ -7,6 +7,7 @@
 #include "cluster/placement/planner/app_plan.hpp"
 #include "cluster/planning/worker_app_rules.hpp"
 #include "codec/short_listing.hpp"
+#include "groups/group_problem.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -122,7 +123,7 @@ readiness_scope scope_of_readiness(const cluster_parts& node,
     std::erase_if(scope.replicas, [&](const group_entry_ptr& entry) {
       // Until placement is enabled, no group depends on the directory's quorum.
       if (entry->id() == placement::directory_group) {
-        return state.mode == placement::placement_mode::disabled;
+        return state.mode == placement::placement_mode::every_node;
       }
       if (!entry->is_shard()) return false;
       const auto app = node.apps->find(entry->app());

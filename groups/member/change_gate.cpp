@@ -6,7 +6,7 @@
 namespace troupe::groups {
 
 bool change_gate::admit(raft::core& core, const raft::configuration_change& change,
-                        change_request& r, preparation prepare) {
+                        change_request& r) {
   auto target = raft::next_configuration(core.peers(), change);
   // The core's own rejections come first: they say whether a retry can help.
   if (!target || core.refuse_change(change)) return true;
@@ -17,7 +17,6 @@ bool change_gate::admit(raft::core& core, const raft::configuration_change& chan
     return false;
   }
   held_ = std::move(r);
-  prepare_held_ = std::move(prepare);
   of_held_ = {.target = std::move(*target), .poll = core.poll_members()};
   return false;
 }
@@ -28,18 +27,10 @@ void change_gate::resume(const raft::core& core, const std::string& group, clock
   const bool leads = core.soft().role == raft::role::leader;
   const auto check = core.check_poll(of_held_.poll, of_held_.target);
   const bool has_majority = check.result == raft::vote_result::won;
-  const bool is_unprepared = leads && has_majority && !prepare_held_(of_held_.target);
-  const bool is_pending = is_unprepared || (leads && check.result == raft::vote_result::pending);
+  const bool is_pending = leads && check.result == raft::vote_result::pending;
   if (is_pending && now < held_->deadline) return;
   auto request = std::move(*held_);
   held_.reset();
-  if (is_unprepared) {
-    request.done->fail(error_code::change_pending,
-                       "group '" + group +
-                           "': the group cluster:directory has to change its voters first, and "
-                           "has not finished; try again");
-    return;
-  }
   if (leads && !has_majority) {
     request.done->fail(error_code::refused, "group '" + group + "': " + describe(check));
     return;
@@ -49,7 +40,7 @@ void change_gate::resume(const raft::core& core, const std::string& group, clock
   is_confirmed_ = false;
 }
 
-bool change_gate::may_promote(raft::core& core, raft::node_id learner, const preparation& prepare) {
+bool change_gate::may_promote(raft::core& core, raft::node_id learner) {
   auto target = raft::next_configuration(
       core.peers(), {.transition = raft::joint_transition::automatic,
                      .changes = {{.kind = raft::change_kind::add_voter, .id = learner}},
@@ -63,7 +54,7 @@ bool change_gate::may_promote(raft::core& core, raft::node_id learner, const pre
   }
   const auto result = core.check_poll(promotion_->poll, promotion_->target).result;
   if (result != raft::vote_result::pending) promotion_.reset();
-  return result == raft::vote_result::won && prepare(*target);
+  return result == raft::vote_result::won;
 }
 
 std::string promotion_obstacle(const raft::core_status& leader,

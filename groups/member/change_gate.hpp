@@ -1,6 +1,6 @@
 // change_gate: holds a membership change at the leader until a majority of the resulting voters has
-// responded (raft/majority_check.hpp) and the directory is prepared for it, and rejects it
-// otherwise. Independent of addresses and of how a change is proposed.
+// responded (raft/majority_check.hpp), and rejects it otherwise. Independent of addresses and of
+// how a change is proposed.
 //
 // Holds one request, at most until its deadline; a second one fails with change_pending.
 #pragma once
@@ -16,13 +16,8 @@ namespace troupe::groups {
 
 class change_gate {
  public:
-  /// Says whether the directory is prepared for a change, and sets that in motion. Asked only about
-  /// changes that a majority supports.
-  using preparation = std::function<bool(const raft::configuration& target)>;
-
   /// True if the caller should pass `change` to the core now. Otherwise the gate has taken `r`.
-  bool admit(raft::core& core, const raft::configuration_change& change, change_request& r,
-             preparation prepare);
+  bool admit(raft::core& core, const raft::configuration_change& change, change_request& r);
   /// If so, resume() has to be called at every tick.
   [[nodiscard]] bool is_holding() const { return held_.has_value(); }
   /// After every input. Rejects the held request, or passes it to `retry`, which calls admit().
@@ -30,7 +25,7 @@ class change_gate {
               const std::function<void(change_request&&)>& retry);
   /// The same rule for automatic promotions. Call it repeatedly with the learner that is due, or
   /// with none.
-  bool may_promote(raft::core& core, raft::node_id learner, const preparation& prepare);
+  bool may_promote(raft::core& core, raft::node_id learner);
 
  private:
   struct polled {
@@ -40,7 +35,6 @@ class change_gate {
 
   std::optional<change_request> held_;
   polled of_held_;
-  preparation prepare_held_;
   bool is_confirmed_ = false;  ///< only during `retry`
   std::optional<polled> promotion_;
 };

@@ -45,18 +45,6 @@ membership_changes::membership_changes(replica_parts& replica, cluster_agreement
 
 // ---- requests ----------------------------------------------------------------------------------
 
-/// A request is forwarded only once, so that it cannot circle between nodes.
-template <class Forward, class Request>
-void membership_changes::forward(Request r, raft::node_id leader) const {
-  const auto& group = replica_.spec.name;
-  if (r.may_forward) {
-    return actors::send(replica_.node.forwarder,
-                        Forward{replica_.spec.exact_name(), leader, std::move(r)});
-  }
-  r.done->fail(error_code::not_leader, "this node is not the leader of '" + group + "'",
-               replica_.facts().address_of(leader));
-}
-
 void membership_changes::transfer(transfer_request&& r) {
   if (!membership_.is_member()) return r.done->fail(membership_.rejection());
   const auto started = replica_.core->transfer_leadership(r.to);
@@ -68,7 +56,7 @@ void membership_changes::transfer(transfer_request&& r) {
 void membership_changes::decline(transfer_request&& r, const raft::refusal& why) const {
   switch (why.code) {
     case raft::refusal_code::not_leader:
-      return forward<forward_transfer>(std::move(r), why.leader);
+      return r.done->decline(why.leader);
     case raft::refusal_code::unknown_peer:
       return r.done->fail(
           error_code::unknown_peer,
@@ -81,65 +69,6 @@ void membership_changes::decline(transfer_request&& r, const raft::refusal& why)
   }
 }
 
-/// Only a node that is being added comes with an address. That is how "add" differs from "promote"
-/// and "demote".
-error membership_changes::objection_to(const codec::wanted_change& change) const {
-  const auto& peers = replica_.core->peers();
-  const auto& group = replica_.spec.name;
-  const auto node = "node " + to_string(change.id);
-  if (change.address.empty() && !peers.contains(change.id)) {
-    return {error_code::unknown_peer, node + " is not a member of group '" + group + "'", {}};
-  }
-  const bool adds_learner =
-      change.kind == raft::change_kind::add_learner && !change.address.empty();
-  if (adds_learner && peers.is_voter(change.id)) {
-    return {error_code::invalid_argument,
-            "changes: " + node + " is already a voter of group '" + group +
-                "'; use demote to make it a learner",
-            {}};
-  }
-  return {};
-}
-
-bool membership_changes::is_made(const codec::wanted_change& change) const {
-  const auto& peers = replica_.core->peers();
-  const bool adds_learner = change.kind == raft::change_kind::add_learner;
-  if (change.kind == raft::change_kind::remove || (adds_learner && change.address.empty())) {
-    return !peers.contains(change.id);
-  }
-  return adds_learner && peers.is_voter(change.id) &&
-         change.address == replica_.facts().address_of(change.id);
-}
-
-/// A program that changes each group itself races with the plan, which would undo its change. So
-/// the request waits, but not for long: the plan may wait for the very node that it removes.
-bool membership_changes::yield_to_plan(change_request& r) {
-  const auto now = clock::now();
-  const auto until = std::min(r.deadline, waiting_since_ + replica_.facts().election_timeout());
-  if (plan_->is_in_force() && !waiting_ && now < until) {
-    waiting_ = std::move(r);
-    return false;
-  }
-  const auto status = replica_.core->status();
-  if (!status.peers_applied || (status.peers.is_joint() && status.peers.auto_leave)) {
-    decline(std::move(r), raft::refusal{raft::refusal_code::change_pending, {}, {}, {}});
-    return false;
-  }
-  if (status.peers.is_joint()) return true;
-  std::erase_if(r.wanted.changes, [this](const auto& c) { return is_made(c); });
-  if (r.wanted.changes.empty()) r.done->answer(response{});
-  return !r.wanted.changes.empty();
-}
-
-/// The directory keeps its voters while a restore has demoted those of this group.
-change_gate::preparation membership_changes::preparation(codec::membership_request asked) const {
-  return [this, asked = std::move(asked)](const raft::configuration& target) {
-    const auto& placement = replica_.node.placement;
-    return !placement || !former_voters(target, asked).empty() ||
-           placement->prepare_change(replica_.spec.id, replica_.core->peers(), target);
-  };
-}
-
 raft::expected<raft::proposed, raft::refusal> membership_changes::propose(
     const raft::configuration_change& change) {
   if (agreement_.ensure_floor()) return replica_.core->propose_configuration(change);
@@ -147,11 +76,6 @@ raft::expected<raft::proposed, raft::refusal> membership_changes::propose(
 }
 
 void membership_changes::change(change_request&& r) {
-  if (!waiting_) waiting_since_ = clock::now();
-  carry_out(std::move(r));
-}
-
-void membership_changes::carry_out(change_request&& r) {
   auto& core = *replica_.core;
   const auto& group = replica_.spec.name;
   if (!membership_.is_member()) return r.done->fail(membership_.rejection());
@@ -159,7 +83,6 @@ void membership_changes::carry_out(change_request&& r) {
       why.code != error_code::ok) {
     return r.done->fail(std::move(why));
   }
-  if (is_on_every_node_ && replica_.leads() && !yield_to_plan(r)) return;
   const auto stage = staged(r.wanted, core.peers(), to_vote_);
   raft::configuration_change wanted{
       .transition = stage.first.transition, .changes = {}, .context = {}};
@@ -168,7 +91,7 @@ void membership_changes::carry_out(change_request&& r) {
   if (const auto target = raft::next_configuration(core.peers(), wanted);
       target && replica_.leads()) {
     for (const auto& c : r.wanted.changes) {
-      auto why = objection_to(c);
+      auto why = misfit_of(c, core.peers(), group);
       if (why.code != error_code::ok) return r.done->fail(std::move(why));
     }
     auto book = book_after(r.wanted, target->members(), *replica_.facts().nodes,
@@ -176,7 +99,7 @@ void membership_changes::carry_out(change_request&& r) {
     if (!book) return r.done->fail(error_code::invalid_argument, book.error());
     wanted.context = context_of(*std::move(book), stage.to_vote, former_voters(*target, r.wanted));
   }
-  if (!gate_.admit(core, wanted, r, preparation(r.wanted))) return;
+  if (!gate_.admit(core, wanted, r)) return;
 
   const auto at = propose(wanted);
   if (!at) return decline(std::move(r), at.error());
@@ -194,7 +117,7 @@ void membership_changes::decline(change_request&& r, const raft::refusal& why) c
   const auto& group = replica_.spec.name;
   switch (why.code) {
     case raft::refusal_code::not_leader:
-      return forward<forward_change>(std::move(r), why.leader);
+      return r.done->decline(why.leader);
     case raft::refusal_code::invalid_change:
       return r.done->fail(error_code::invalid_argument, "changes: " + why.why);
     case raft::refusal_code::not_caught_up:
@@ -217,14 +140,13 @@ void membership_changes::look_soon() {
 
 void membership_changes::update(clock::time_point now) {
   gate_.resume(*replica_.core, replica_.spec.name, now,
-               [this](change_request&& r) { carry_out(std::move(r)); });
-  if (waiting_) carry_out(*std::exchange(waiting_, std::nullopt));
+               [this](change_request&& r) { change(std::move(r)); });
   promote_learner(now);
   follow_plan(now);
 }
 
 clock::time_point membership_changes::next_deadline(clock::time_point next_tick) const {
-  auto deadline = gate_.is_holding() || waiting_ ? next_tick : clock::time_point::max();
+  auto deadline = gate_.is_holding() ? next_tick : clock::time_point::max();
   if (!replica_.leads()) return deadline;
   if (plan_) deadline = std::min(deadline, next_plan_step_);
   return to_vote_.empty() ? deadline : std::min(deadline, next_promotion_);
@@ -239,7 +161,7 @@ void membership_changes::promote_learner(clock::time_point now) {
   next_promotion_ = now + facts.heartbeat();
   if (plan_ && plan_->is_in_force()) return;  // then the plan decides who votes
   const auto ready = raft::next_to_vote(core.status(), to_vote_, facts.core.promotion_lag_max);
-  if (!gate_.may_promote(core, ready, preparation())) return;
+  if (!gate_.may_promote(core, ready)) return;
   auto others = to_vote_;
   std::erase(others, ready);
   const auto at = propose({.transition = raft::joint_transition::automatic,

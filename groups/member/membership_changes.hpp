@@ -1,6 +1,7 @@
 // membership_changes: changes a group's members and its leader (thesis §4 and §3.10). A change has
-// one of three sources: an operator's request, a learner that has caught up and is due to vote, or
-// the group's membership_plan (group_placement.hpp). Independent of how that plan is made.
+// one of three sources: the group's membership_plan (group_placement.hpp), a request that the plan
+// allows, such as a restore's, or a learner that such a request has made due to vote. Independent
+// of how the plan is made.
 //
 // Raft knows members only by their IDs. So each configuration entry also carries an address book,
 // from which every replica learns where the members are.
@@ -25,13 +26,10 @@ class membership_changes {
   membership_changes(replica_parts& replica, cluster_agreement& agreement,
                      const membership_watch& membership, replica_status& status);
 
-  // ---- requests: a replica that does not lead forwards them -------------------------------------
+  // ---- requests: a replica that does not lead returns them --------------------------------------
 
   void transfer(transfer_request&& r);
   void change(change_request&& r);
-  /// For a replica that is not loaded; see member::postpone.
-  void postpone(transfer_request&& r) const { decline(std::move(r), raft::refusal{}); }
-  void postpone(change_request&& r) const { decline(std::move(r), raft::refusal{}); }
 
   // ---- the leader's own steps -------------------------------------------------------------------
 
@@ -63,14 +61,6 @@ class membership_changes {
  private:
   void decline(transfer_request&& r, const raft::refusal& why) const;
   void decline(change_request&& r, const raft::refusal& why) const;
-  template <class Forward, class Request>
-  void forward(Request r, raft::node_id leader) const;
-  [[nodiscard]] error objection_to(const codec::wanted_change& change) const;
-  [[nodiscard]] bool is_made(const codec::wanted_change& change) const;
-  /// False if it has taken `r`. Drops the changes that the plan has made already.
-  bool yield_to_plan(change_request& r);
-  void carry_out(change_request&& r);
-  [[nodiscard]] change_gate::preparation preparation(codec::membership_request asked = {}) const;
   raft::expected<raft::proposed, raft::refusal> propose(const raft::configuration_change& change);
   void promote_learner(clock::time_point now);
   void follow_plan(clock::time_point now);
@@ -92,8 +82,6 @@ class membership_changes {
   replica_status& status_;
 
   change_gate gate_;
-  std::optional<change_request> waiting_;  ///< for the plan; a second one does not wait
-  clock::time_point waiting_since_{};
   std::vector<raft::node_id> to_vote_;  ///< learners that become voters once they have caught up
   clock::time_point next_promotion_{};
 

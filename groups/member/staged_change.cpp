@@ -50,4 +50,20 @@ staged_change staged(const codec::membership_request& asked, const raft::configu
   return all;
 }
 
+error misfit_of(const codec::wanted_change& change, const raft::configuration& now,
+                const std::string& group) {
+  const auto node = "node " + to_string(change.id);
+  if (change.address.empty() && !now.contains(change.id)) {
+    return {error_code::unknown_peer, node + " is not a member of group '" + group + "'", {}};
+  }
+  const bool adds_learner = change.kind == change_kind::add_learner && !change.address.empty();
+  if (adds_learner && now.is_voter(change.id)) {
+    return {error_code::invalid_argument,
+            "changes: " + node + " is already a voter of group '" + group +
+                "'; use demote to make it a learner",
+            {}};
+  }
+  return {};
+}
+
 }  // namespace troupe::groups

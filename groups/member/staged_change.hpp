@@ -3,11 +3,13 @@
 // mistyped. Independent of the log and of addresses.
 #pragma once
 
+#include <string>
 #include <vector>
 
 #include "codec/membership.hpp"
 #include "raft/configuration.hpp"
 #include "raft/types.hpp"
+#include "troupe/error.hpp"
 
 namespace troupe::groups {
 
@@ -22,5 +24,10 @@ struct staged_change {
 /// `to_vote`: the learners that are already scheduled for promotion.
 staged_change staged(const codec::membership_request& asked, const raft::configuration& now,
                      const std::vector<raft::node_id>& to_vote);
+
+/// Code ok if `change` fits the members that `group` has `now`. Only a node that is being added
+/// comes with an address. That is how "add" differs from "promote" and "demote".
+error misfit_of(const codec::wanted_change& change, const raft::configuration& now,
+                const std::string& group);
 
 }  // namespace troupe::groups

@@ -47,8 +47,8 @@ enum class reach : std::uint8_t {
 /// Which groups decide who belongs to the cluster.
 enum class node_source : std::uint8_t {
   unknown,         ///< the directory is not loaded, or does not exist: all groups but shards
-  all_groups,      ///< placement is disabled
-  directory_only,  ///< placement is enabled
+  all_groups,      ///< the directory has yet to take over
+  directory_only,  ///< it decides the members
 };
 
 struct rescue_records {
@@ -118,7 +118,8 @@ class peer_table : public replica_table {
   [[nodiscard]] bool is_connected(raft::node_id peer) const;
   /// Of all peers. One that sends frames responds, whatever becomes of this node's link to it.
   [[nodiscard]] std::map<raft::node_id, reach> reaches(clock::time_point now) const;
-  /// The highest level that all nodes support; the floor while any is not connected.
+  /// The highest level that all nodes support; the floor while any is not connected. A node that
+  /// only --members names, and that has never been seen, does not count.
   [[nodiscard]] codec::group_level common_level(codec::group_level own) const;
   /// The highest level that all connected nodes support.
   [[nodiscard]] codec::group_level connected_level(codec::group_level own) const;

@@ -141,6 +141,8 @@ codec::group_level peer_table::common_level(codec::group_level own) const {
   auto lowest = own;
   for (const auto& [id, node] : nodes_) {
     if (id == self_ || node.removed) continue;
+    // As one that --begin-incomplete has skipped, it may never start.
+    if (node.birth == 0 && node.added == 0) continue;
     const auto found = links_.find(id);
     if (found == links_.end()) return codec::oldest_live_level;
     lowest = std::min(lowest, found->second.level.value_or(codec::oldest_live_level));

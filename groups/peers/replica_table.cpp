@@ -49,18 +49,6 @@ std::vector<raft::node_id> replica_table::set_configuration(raft::group_id group
   return before;
 }
 
-void replica_table::announce(voter_change change) {
-  const std::lock_guard lock(replicas_guard_);
-  announced_ = std::move(change);
-  ++groups_version_;
-}
-
-std::vector<raft::node_id> replica_table::voters_after(const std::vector<raft::node_id>& voters,
-                                                       clock::time_point now) const {
-  const std::lock_guard lock(replicas_guard_);
-  return announced_.from == voters && now < announced_.expires ? announced_.to : voters;
-}
-
 void replica_table::forget_replica(raft::group_id group) {
   set_configuration(group, {});
   const std::lock_guard lock(replicas_guard_);
@@ -75,24 +63,6 @@ bool replica_table::is_in_groups(raft::node_id n, bool counts_only_directory) co
   const auto directory = configurations_.find(codec::directory_group);
   if (directory != configurations_.end() && directory->second.contains(n)) return true;
   return !counts_only_directory && group_counts_.contains(n);
-}
-
-std::vector<raft::node_id> replica_table::nodes_of_groups() const {
-  const std::lock_guard lock(replicas_guard_);
-  std::vector<raft::node_id> nodes;
-  nodes.reserve(group_counts_.size());
-  for (const auto& [id, count] : group_counts_) nodes.push_back(id);
-  return nodes;
-}
-
-void replica_table::set_oldest_group(raft::group_id group) {
-  const std::lock_guard lock(replicas_guard_);
-  if (std::exchange(oldest_group_, group) != group) ++groups_version_;
-}
-
-raft::group_id replica_table::oldest_group() const {
-  const std::lock_guard lock(replicas_guard_);
-  return oldest_group_;
 }
 
 std::uint64_t replica_table::groups_version() const {

@@ -36,23 +36,7 @@ class replica_table {
   [[nodiscard]] founding_status founding_of(raft::group_id group) const;
   /// As last applied here; empty if no replica has had one since the node started.
   [[nodiscard]] raft::configuration configuration_of(raft::group_id group) const;
-  /// The members of those configurations, except the directory's. Sorted.
-  [[nodiscard]] std::vector<raft::node_id> nodes_of_groups() const;
-  /// See founder::oldest().
-  void set_oldest_group(raft::group_id group);
-  [[nodiscard]] raft::group_id oldest_group() const;
-  /// A change of voters that waits on this node for the directory (directory_follower.hpp).
-  struct voter_change {
-    std::vector<raft::node_id> from;
-    std::vector<raft::node_id> to;
-    clock::time_point expires;
-  };
-  /// Replaces the previous one.
-  void announce(voter_change change);
-  /// The announced successors of `voters`, or else `voters`.
-  [[nodiscard]] std::vector<raft::node_id> voters_after(const std::vector<raft::node_id>& voters,
-                                                        clock::time_point now) const;
-  /// Increases whenever a founding or a configuration changes, or a change is announced.
+  /// Increases whenever a founding or a configuration changes.
   [[nodiscard]] std::uint64_t groups_version() const;
   /// A client has tried to write to a group that is not founded.
   void requested(raft::group_id group, clock::time_point now = clock::now());
@@ -78,8 +62,6 @@ class replica_table {
   std::map<raft::group_id, founding_status> foundings_;
   std::map<raft::group_id, raft::configuration> configurations_;
   std::map<raft::node_id, std::size_t> group_counts_;  ///< without the directory; never 0
-  raft::group_id oldest_group_;
-  voter_change announced_;
   std::uint64_t groups_version_ = 0;
   std::map<raft::group_id, clock::time_point> requested_;
   std::string founding_waits_for_;

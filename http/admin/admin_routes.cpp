@@ -56,8 +56,8 @@ response describe_groups(const node_status& node, const kind_sums& kinds,
                             {"leaderless", sum.leaderless},
                             {"with_problem", sum.with_problem}});
   }
-  const auto mode = directory ? directory->mode() : placement::placement_mode::disabled;
-  if (mode != placement::placement_mode::disabled) all["placement"] = name_of(mode);
+  const auto mode = directory ? directory->mode() : placement::placement_mode::every_node;
+  if (mode != placement::placement_mode::every_node) all["placement"] = name_of(mode);
   if (directory) {
     directory->read([&](const placement::directory& state) {
       if (state.has_members() && !state.apps.empty()) all["shards_follow_members"] = true;

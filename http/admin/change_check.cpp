@@ -6,6 +6,7 @@
 #include "http/admin/membership_body.hpp"
 #include "http/wire/error_answer.hpp"
 #include "http/wire/json_answer.hpp"
+#include "raft/configuration_change.hpp"
 #include "raft/majority_check.hpp"
 
 namespace troupe::http {

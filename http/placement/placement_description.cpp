@@ -124,7 +124,7 @@ json describe_placed_group(const cluster_survey& survey, const placement_faults&
   node_list retiring;
   for (const auto& [id, order] : group.retiring) retiring.push_back(id);
   // Leaders reconcile, and so report convergence, only once placement is enabled.
-  const bool is_disabled = survey.directory->mode == placement::placement_mode::disabled;
+  const bool is_disabled = survey.directory->mode == placement::placement_mode::every_node;
   return {{"name", group.name},
           {"app", group.is_placed() ? json(group.app) : json()},
           {"voters", ids_as_json(group.desired.voters)},
@@ -268,11 +268,7 @@ nlohmann::ordered_json describe_cluster_members(const placement::directory& stat
   }
   std::size_t left = 0;
   for (const auto& [id, group] : state.groups) {
-    // A group that no program has cannot change, and does so when its processor returns.
-    const auto runs_it = [&state, &app = group.app](const auto& node) {
-      return state.members.contains(node.first) && node.second.has_app(state.apps.at(app));
-    };
-    if (!state.is_following(group) || std::ranges::none_of(state.nodes, runs_it)) continue;
+    if (!state.is_following(group) || !state.is_run(group)) continue;
     if (left++ == 0) shown["example"] = group.name;
   }
   shown["groups_left"] = left;

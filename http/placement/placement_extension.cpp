@@ -7,6 +7,7 @@
 
 #include "cluster/placement/directory/apply.hpp"
 #include "cluster/placement/wording.hpp"
+#include "http/admin/membership_body.hpp"
 #include "http/placement/placement_description.hpp"
 #include "http/placement/placement_metrics.hpp"
 #include "http/wire/json_answer.hpp"
@@ -257,6 +258,12 @@ handler directory_change(const source_ptr& from, command_maker make) {
   };
 }
 
+std::function<void(error)> respond_when_committed(const exchange_ptr& call) {
+  return [call](const error& e) {
+    call->respond(e.code == error_code::ok ? json_answer({{"committed", true}}) : answer_of(e));
+  };
+}
+
 /// The body is empty or {"address":"HOST:PORT"}; `change` decides whether it needs an address.
 handler membership_change(const source_ptr& from, const placement_source::node_change& change) {
   return [from, change](const exchange_ptr& call, const std::string& id) {
@@ -271,9 +278,7 @@ handler membership_change(const source_ptr& from, const placement_source::node_c
       return call->respond(invalid_argument(R"(body: must be {"address":"HOST:PORT"})"));
     }
     if (!require_directory(*from, call)) return;
-    change(raft::node_id{*number}, address.get<std::string>(), [call](const error& e) {
-      call->respond(e.code == error_code::ok ? json_answer({{"committed", true}}) : answer_of(e));
-    });
+    change(raft::node_id{*number}, address.get<std::string>(), respond_when_committed(call));
   };
 }
 
@@ -296,6 +301,20 @@ handler node_removal(const source_ptr& from, const placement_source::node_change
   };
 }
 
+/// One step, like the changes of nodes.
+void change_cluster_members(const source_ptr& from, const exchange_ptr& call) {
+  parameters query;
+  if (!query.add_form(call->request().query)) {
+    return call->respond(invalid_argument("query: has a malformed percent-encoding"));
+  }
+  const auto group = query.find("group");
+  if (group && group->empty()) return call->respond(invalid_argument("group: must not be empty"));
+  auto wanted = read_membership(call->request().body);
+  if (!wanted) return call->respond(invalid_argument(wanted.error()));
+  from->change_members(std::string(group.value_or("")), *std::move(wanted),
+                       query.find("resume") == "true", respond_when_committed(call));
+}
+
 void show_cluster_members(const source_ptr& from, const exchange_ptr& call) {
   if (!require_directory(*from, call)) return;
   from->directory->catch_up([from, call](const error& why) {
@@ -311,6 +330,9 @@ void show_cluster_members(const source_ptr& from, const exchange_ptr& call) {
 void add_placement_routes(router& routes, const source_ptr& from) {
   routes.add("GET", "/admin/v1/members", [from](const exchange_ptr& call, const std::string&) {
     show_cluster_members(from, call);
+  });
+  routes.add("POST", "/admin/v1/members", [from](const exchange_ptr& call, const std::string&) {
+    change_cluster_members(from, call);
   });
   routes.add("GET", "/admin/v1/placement",
              [from](const exchange_ptr& call, const std::string&) { show_placement(from, call); });

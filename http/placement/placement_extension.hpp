@@ -12,6 +12,7 @@
 
 #include "cluster/directory/cluster_directory.hpp"
 #include "cluster/placement/planner/reports.hpp"
+#include "codec/membership.hpp"
 #include "http/extension.hpp"
 
 namespace troupe::http {
@@ -26,6 +27,10 @@ struct placement_source {
   /// See node/node_membership.hpp. remove_node ignores the address.
   using node_change =
       std::function<void(raft::node_id, std::string address, std::function<void(error)> done)>;
+  /// An empty `group` means all. See groups::member_request.
+  std::function<void(std::string group, codec::membership_request wanted, bool is_resumed,
+                     std::function<void(error)> done)>
+      change_members;
   node_change add_node;
   node_change remove_node;
   node_change replace_node;

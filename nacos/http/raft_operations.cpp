@@ -138,6 +138,8 @@ class operation_run : public std::enable_shared_from_this<operation_run> {
     }
     if (groups_.empty()) return done_("not this raft group : " + operation_.group);
     if (operation_.command == "transferLeader" || operation_.command == "doSnapshot") return next();
+    // Placed groups follow a change that is made in all the others.
+    if (operation_.group.empty()) std::erase_if(groups_, [](auto& g) { return !g.app.empty(); });
     std::vector<group_change> changes;
     for (const auto& g : groups_) {
       auto p = planned(g);

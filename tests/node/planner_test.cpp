@@ -151,7 +151,7 @@ TEST_CASE("a native client can neither change nor read the directory, nor ask fo
   CHECK(changed.error().code == error_code::refused);
   CHECK_FALSE(directory.query("").get());
   CHECK_FALSE((*connected)->group("#report").query("", {patience, consistency::local}).get());
-  CHECK(c.at(1).inside().cluster->mode() == placement::placement_mode::disabled);
+  CHECK(c.at(1).inside().cluster->mode() == placement::placement_mode::every_node);
 }
 
 }  // namespace planner_test

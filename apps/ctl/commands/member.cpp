@@ -2,17 +2,17 @@
 #include <iostream>
 
 #include "apps/ctl/commands.hpp"
-#include "apps/ctl/group_change.hpp"
 #include "apps/ctl/group_problems.hpp"
 #include "apps/ctl/placement/node_changes.hpp"
 #include "apps/ctl/table.hpp"
+#include "codec/address.hpp"
 
 namespace troupe::apps {
 namespace {
 
 using nlohmann::json;
 
-/// What is to be done in each group, one step after the other.
+/// What is to be done, one step after the other.
 struct wanted_members {
   std::string group;  ///< empty: all groups
   std::vector<member_changes> steps;
@@ -21,32 +21,25 @@ struct wanted_members {
   std::vector<std::string> ignored{};
 };
 
-raft::expected<group_outcome, failure> take_steps(session& s, const std::string& group,
-                                                  const wanted_members& wanted) {
-  // What the last step leads to may be there, and steps before it would undo it.
-  const auto seen = wanted.steps.size() > 1
-                        ? is_done_already(s, group, wanted.steps.back(), wanted.transition)
-                        : evidence::none;
-  if (seen == evidence::certain) return group_outcome::already;
-  auto done = raft::expected<group_outcome, failure>(group_outcome::already);
-  for (const auto& step : wanted.steps) {
-    done = change_group(s, group, step, wanted.transition);
-    if (!done) break;
-  }
-  if (!done && seen == evidence::likely && may_mean_done(done.error()))
-    return group_outcome::already;
-  return done;
-}
+struct meant_groups {
+  std::vector<std::string> names;
+  bool is_placed = false;  ///< all groups are meant, and placement decides their members
+};
 
-/// If `failed` is about a learner that cannot catch up because it is rejected, the rejection.
-std::optional<failure> rejection_behind(const session& s, const failure& failed,
-                                        const wanted_members& wanted) {
-  if (failed.code != "not_caught_up") return std::nullopt;
-  for (const auto& change : wanted.steps.back()) {
-    if (change.op != member_op::add && change.op != member_op::promote) continue;
-    if (auto rejection = rejection_of(s, change.id)) return rejection;
+/// The given group, or all groups that are on every node if none is given.
+raft::expected<meant_groups, failure> member_groups(session& s, const std::string& group) {
+  if (!group.empty()) return meant_groups{{group}};
+  const auto answer = groups_of_a_member(s);
+  if (!answer) return raft::unexpected<failure>(answer.error());
+  meant_groups meant{{}, answer->contains("placement")};
+  for (const auto& each : answer->at("groups")) {
+    if (meant.is_placed && each.contains("app")) continue;
+    // A group that is not founded yet will get the cluster's members.
+    const bool is_not_founded =
+        each.value("term", std::uint64_t{1}) == 0 && has_problem(each, "not_founded");
+    if (!is_not_founded) meant.names.push_back(each.at("name"));
   }
-  return std::nullopt;
+  return meant;
 }
 
 /// With placement, only whole nodes are added and removed.
@@ -64,22 +57,17 @@ outcome change_placed_members(session& s, const wanted_members& wanted) {
        "or group move"});
 }
 
-void report_group(const session& s, const std::string& group,
-                  const raft::expected<group_outcome, failure>& done, const wanted_members& wanted,
-                  json& report) {
-  std::string state = "failed";
-  if (done) state = *done == group_outcome::done ? "done" : "already";
-  report.push_back({{"group", group},
-                    {"result", state},
-                    {"error", done ? json(nullptr) : json(done.error().message)}});
-  if (s.output == output_format::json) return;
-  std::cout << group << ": ";
-  if (done) std::cout << (state == "done" ? wanted.done : "nothing to do") << std::endl;
-  if (!done) std::cout << "failed: " << done.error().message << std::endl;
+void report_groups(const session& s, const meant_groups& groups, const char* result,
+                   const std::string& text, const json& error = nullptr) {
+  auto all = json::array();
+  for (const auto& group : groups.names) {
+    all.push_back({{"group", group}, {"result", result}, {"error", error}});
+    if (s.output != output_format::json && !text.empty())
+      std::cout << group << ": " << text << '\n';
+  }
+  if (s.output == output_format::json) std::cout << json{{"groups", all}} << '\n';
 }
 
-/// Checks all groups first. Goes on with the other groups when one fails, unless a new node is
-/// rejected, and ends with the first failure's code.
 outcome change_members(session& s, const wanted_members& wanted) {
   for (const auto& change : wanted.steps.front()) {
     if (auto checked = check_peer_address(s, change.address); !checked) return checked;
@@ -91,51 +79,42 @@ outcome change_members(session& s, const wanted_members& wanted) {
     if (auto checked = check_no_unregistered(s, wanted.ignored); !checked) return checked;
   }
   if (groups->is_placed) return change_placed_members(s, wanted);
-  if (wanted.group.empty()) {
-    if (const auto checked = check_all_groups(s, wanted.steps.front(), wanted.transition);
-        !checked) {
-      return raft::unexpected<failure>(
-          rejection_behind(s, checked.error(), wanted).value_or(checked.error()));
+  bool has_changed = false;
+  for (const auto& step : wanted.steps) {
+    const auto done = change_roles(s, wanted.group, step, wanted.transition);
+    if (!done) {
+      report_groups(s, *groups, "failed", {}, done.error().message);
+      return raft::unexpected<failure>(done.error());
     }
+    has_changed = has_changed || *done;
   }
-  auto report = json::array();
-  std::optional<failure> rejection;
-  std::optional<failure> first_failure;
-  auto so_far = group_outcome::already;
-  const auto change_one = [&](const std::string& group, bool is_shard) {
-    if (rejection) return;
-    auto done = take_steps(s, group, wanted);
-    if (!done && is_shard && done.error().code == "unknown_group") return;  // removed meanwhile
-    if (!done) rejection = rejection_behind(s, done.error(), wanted);
-    if (rejection) done = raft::unexpected<failure>(*rejection);
-    if (!done && !first_failure) first_failure = done.error();
-    if (done && *done == group_outcome::done) so_far = *done;
-    report_group(s, group, done, wanted, report);
-  };
-  // Shards do not follow into a joint configuration, so a command changes each as well.
-  const bool is_joint = wanted.transition == "explicit" || wanted.steps.back().empty();
-  for (const auto& group : is_joint ? groups->names : groups->without_shards()) {
-    change_one(group, groups->shards.contains(group));
+  report_groups(s, *groups, has_changed ? "done" : "already",
+                has_changed ? wanted.done : "nothing to do");
+  return {};
+}
+
+outcome replace_member(session& s, std::uint64_t id, const std::string& address,
+                       const std::vector<std::string>& ignored) {
+  // The node is removed first, so its address must not turn out to be wrong afterwards.
+  if (!address.empty() && !codec::split_address(address)) {
+    return raft::unexpected<failure>({exit_usage, "the address " + address + " is not HOST:PORT"});
   }
-  if (groups->shards_follow && !is_joint && !first_failure) {
-    const auto differing = await_shards(s, wanted.steps.back());
-    if (!differing) return raft::unexpected<failure>(differing.error());
-    for (const auto& shard : groups->shards) {
-      if (!differing->contains(shard)) report_group(s, shard, so_far, wanted, report);
-    }
-    for (const auto& shard : *differing) change_one(shard, true);
+  if (auto checked = check_peer_address(s, address); !checked) return checked;
+  const auto groups = member_groups(s, {});
+  if (!groups) return raft::unexpected<failure>(groups.error());
+  if (auto checked = check_no_unregistered(s, ignored); !checked) return checked;
+  if (groups->is_placed) return replace_placed_node(s, id, address, ignored);
+  const auto done = replace_voter(s, id, address, ignored);
+  const auto votes = "node " + std::to_string(id) + " is a voter";
+  auto all = json::array();
+  std::string text;
+  for (const auto& group : groups->names) {
+    all.push_back({{"group", group}, {"votes", done.has_value()}});
+    text.append(text.empty() ? "" : "\n").append(group).append(": ").append(votes);
   }
-  if (s.output == output_format::json) std::cout << json{{"groups", report}} << '\n';
-  if (!first_failure) {
-    const bool stays_joint = wanted.transition == "explicit";
-    for (const auto& change : wanted.steps.back()) {
-      if (change.op == member_op::remove && !stays_joint) await_removal(s, change.id, wanted.group);
-    }
-    return {};
-  }
-  first_failure->message = "the change was not applied to every group: " + first_failure->message +
-                           ". Run the same command again to resume";
-  return raft::unexpected<failure>(*first_failure);
+  if (done) return report(s, {{"groups", all}}, *done ? text : "nothing to do: " + votes);
+  if (s.output == output_format::json) std::cout << json{{"groups", all}} << '\n';
+  return raft::unexpected<failure>(done.error());
 }
 
 void print_configuration(const json& groups) {
@@ -192,7 +171,7 @@ wanted_members wanted_for(const member_arguments& given, member_changes step, st
 wanted_members wanted_addition(const member_arguments& given) {
   const auto who = std::to_string(given.id);
   auto wanted = wanted_for(
-      given, {{member_op::add, given.id, given.address, given.voter}},
+      given, {{member_op::add, given.id, given.address, given.voter || given.promote}},
       "added " + who +
           (given.voter ? ", which becomes a voter once it has caught up" : " as a learner"));
   if (given.promote) {
@@ -261,6 +240,21 @@ void add_add(CLI::App& member, command& selected) {
       ->excludes(voter);
 }
 
+void add_replace(CLI::App& member, command& selected) {
+  const auto given = std::make_shared<member_arguments>();
+  auto* app = member.add_subcommand(
+      "replace", "re-add a node that lost its data and wait until it is a voter");
+  add_id(*app, given);
+  app->add_option("address", given->address,
+                  "its peer address, host:port (default: the previous one)");
+  add_ignore_option(*app, given->ignored);
+  app->callback([&selected, given] {
+    selected = [given](session& s) {
+      return replace_member(s, given->id, given->address, given->ignored);
+    };
+  });
+}
+
 void add_change(CLI::App& member, command& selected) {
   const auto [app, given] =
       add_change_command(member, "change", "apply several changes atomically (joint consensus)",
@@ -280,10 +274,10 @@ void add_change(CLI::App& member, command& selected) {
 void add_member_commands(CLI::App& app, command& selected) {
   auto* member = app.add_subcommand("member", "manage group membership")->require_subcommand(1);
   member->footer(
-      "A change is retried in each group until --timeout while another change is in progress,\n"
-      "there is no leader, or the learner to promote has not caught up. A change that would leave\n"
-      "no responding majority is rejected; all groups are checked first. Repeat an interrupted\n"
-      "command to resume it.\n"
+      "A command waits until every group has followed, and gives up after --timeout without\n"
+      "progress. A change that would leave a group no responding majority is rejected, and "
+      "changes\n"
+      "none. Repeat an interrupted command to resume it.\n"
       "With placement enabled, only add, remove and replace apply: the planner chooses the voters\n"
       "and moves the groups, and remove drains the node first.");
   auto* list = member->add_subcommand("list", "list group members and their replication progress");
@@ -297,7 +291,7 @@ void add_member_commands(CLI::App& app, command& selected) {
   add_simple(*member, "demote", "demote a voter to learner", member_op::demote, "demoted",
              selected);
   add_simple(*member, "remove", "remove a node", member_op::remove, "removed", selected);
-  add_replace_command(*member, selected);
+  add_replace(*member, selected);
   add_change(*member, selected);
   add_change_command(*member, "leave-joint", "leave an explicit joint configuration", selected,
                      [](const auto& given) { return wanted_for(given, {}, "left"); });

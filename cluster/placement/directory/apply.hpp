@@ -25,6 +25,8 @@ outcome apply(directory& state, const entry_stamp& entry, const remove_node& ask
 outcome apply(directory& state, const entry_stamp& entry, const set_down& asked);
 outcome apply(directory& state, const entry_stamp& entry, const set_draining& asked);
 outcome apply(directory& state, const entry_stamp& entry, const set_members& asked);
+outcome apply(directory& state, const entry_stamp& entry, const take_over& asked);
+outcome apply(directory& state, const entry_stamp& entry, const assign_roles& asked);
 
 outcome apply(directory& state, const entry_stamp& entry, const create_app& asked);
 outcome apply(directory& state, const entry_stamp& entry, const create_group& asked);

@@ -65,13 +65,13 @@ outcome check_layout(const directory& state, const std::string& app, const new_g
   return {};
 }
 
-/// While placement is disabled, the voters are not chosen, so a majority of them is enough.
+/// On every node, the voters are not chosen, so a majority of them is enough.
 outcome check_hosts(const directory& state, const app_record& app, const new_group& shard) {
   if (auto valid = check_layout(state, app.name, shard); !valid) return valid;
   auto unable = shard.voters;
   std::erase_if(unable, [&](node_id id) { return state.nodes.at(id).can_host(app); });
-  const bool is_disabled = state.mode == placement_mode::disabled;
-  if (unable.empty() || (is_disabled && 2 * unable.size() < shard.voters.size())) return {};
+  const bool is_everywhere = state.mode == placement_mode::every_node;
+  if (unable.empty() || (is_everywhere && 2 * unable.size() < shard.voters.size())) return {};
   return reject(rejection_code::unsupported_version, unable.front(), shard.id);
 }
 
@@ -177,8 +177,15 @@ outcome apply(directory& state, const entry_stamp& entry, const adopt_group& ask
     group = &insert_group(state, asked.id, asked.name, asked.app ? asked.app->name : "");
   } else if (group->name != asked.name) {
     return reject(rejection_code::id_in_use, {}, asked.id);
-  } else if (state.mode == placement_mode::running) {
+  } else if (state.mode == placement_mode::running || (state.roles && !group->is_placed())) {
     return reject(rejection_code::placement_running, {}, asked.id);
+  }
+  if (state.roles && !group->is_placed()) {
+    // The members may have changed since the group was founded.
+    settle(*group, peers);
+    set_desired(*group, state.members, entry.position);
+    group->is_converged = peers == state.members;
+    return {};
   }
   const bool was_following = state.is_following(*group);
   reset_placement(state, *group, peers, entry.position);

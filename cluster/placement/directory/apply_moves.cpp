@@ -112,10 +112,18 @@ outcome apply(directory& state, const entry_stamp& entry, const enable_placement
   if (!is_usual_voter_count(asked.replicas) || asked.repair_after_ms == 0) {
     return reject(rejection_code::invalid_argument);
   }
-  if (state.mode == placement_mode::disabled) {
+  if (state.mode == placement_mode::every_node) {
     state.mode = placement_mode::running;
     state.grown_at_ms = entry.time_ms;
     state.members = {};
+  }
+  if (std::exchange(state.roles, std::nullopt)) {
+    // Placement expects every node in each fixed group.
+    for (auto& [id, group] : state.groups) {
+      if (group.is_placed()) continue;
+      auto all = state.placement_of(group, group.desired.voters);
+      if (all != group.desired) set_desired(group, std::move(all), entry.position);
+    }
   }
   state.replicas = asked.replicas;
   state.repair_after_ms = asked.repair_after_ms;
@@ -123,7 +131,7 @@ outcome apply(directory& state, const entry_stamp& entry, const enable_placement
 }
 
 outcome apply(directory& state, const entry_stamp& /*entry*/, const set_paused& asked) {
-  if (state.mode == placement_mode::disabled) return reject(rejection_code::placement_disabled);
+  if (state.mode == placement_mode::every_node) return reject(rejection_code::placement_disabled);
   state.mode = asked.is_paused ? placement_mode::paused : placement_mode::running;
   if (!asked.is_paused) state.hold.groups.clear();
   return {};
@@ -131,7 +139,7 @@ outcome apply(directory& state, const entry_stamp& /*entry*/, const set_paused& 
 
 outcome apply(directory& state, const entry_stamp& /*entry*/, const hold_groups& asked) {
   const auto& [node, groups, number] = asked.hold;
-  if (state.mode == placement_mode::disabled) return reject(rejection_code::placement_disabled);
+  if (state.mode == placement_mode::every_node) return reject(rejection_code::placement_disabled);
   if (!state.nodes.contains(node)) return reject(rejection_code::unknown_node, node);
   if (number == 0 || std::ranges::adjacent_find(groups, std::greater_equal{}) != groups.end()) {
     return reject(rejection_code::invalid_argument);
@@ -142,7 +150,7 @@ outcome apply(directory& state, const entry_stamp& /*entry*/, const hold_groups&
 
 outcome apply(directory& state, const entry_stamp& /*entry*/, const place_kind& asked) {
   const auto& [replicas, zones, one_per_zone] = asked.layout;
-  if (state.mode == placement_mode::disabled) return reject(rejection_code::placement_disabled);
+  if (state.mode == placement_mode::every_node) return reject(rejection_code::placement_disabled);
   if (!state.is_kind(asked.kind)) return reject(rejection_code::unknown_app);
   if ((replicas != 0 && !is_usual_voter_count(replicas)) ||
       std::ranges::adjacent_find(zones, std::greater_equal{}) != zones.end()) {
@@ -154,7 +162,7 @@ outcome apply(directory& state, const entry_stamp& /*entry*/, const place_kind& 
 }
 
 outcome apply(directory& state, const entry_stamp& entry, const move_group& asked) {
-  if (state.mode == placement_mode::disabled) return reject(rejection_code::placement_disabled);
+  if (state.mode == placement_mode::every_node) return reject(rejection_code::placement_disabled);
   if (auto current = check_generation(state, asked.group, asked.expected); !current) return current;
   auto& group = state.groups.at(asked.group);
   if (auto valid = check_voters(state, group, asked.voters); !valid) return valid;

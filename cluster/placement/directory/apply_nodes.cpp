@@ -8,15 +8,17 @@
 namespace troupe::placement {
 namespace {
 
-constexpr std::uint64_t no_disk = UINT64_MAX;
-
 bool is_on_every_node(const directory& state, const group_record& group) {
-  return !group.is_placed() || state.mode == placement_mode::disabled;
+  return !group.is_placed() || state.mode == placement_mode::every_node;
 }
 
 /// A node may go, or return with an empty disk, only if no quorum can depend on it.
 outcome check_unused(const directory& state, node_id node) {
+  if (state.roles && !state.nodes.at(node).is_draining) {
+    return reject(rejection_code::node_in_use, node, directory_group);
+  }
   for (const auto& [id, group] : state.groups) {
+    if (state.roles && !state.is_run(group)) continue;
     if (has(group.possible_voters, node) ||
         (!is_on_every_node(state, group) && group.counts_on(node))) {
       return reject(rejection_code::node_in_use, node, id);
@@ -25,9 +27,11 @@ outcome check_unused(const directory& state, node_id node) {
   return {};
 }
 
-/// Makes the learners of the groups that are on every node follow the list of nodes.
+/// Makes the learners of the groups that are on every node follow the list of nodes. Where the
+/// operator assigns the roles, only the directory has every node.
 void update_learners(directory& state, generation now) {
   for (auto& [id, group] : state.groups) {
+    if (state.roles && id != directory_group) continue;
     if (is_on_every_node(state, group) && !(group.is_placed() && state.has_members())) {
       set_desired(group, state.placement_of(group, group.desired.voters), now);
     }
@@ -41,38 +45,14 @@ void change_members(directory& state, raft::configuration members, generation no
   }
 }
 
-/// Names the disk with which the node may start its groups from their initial configuration.
-void set_initial_disk(directory& state, node_id node, std::uint64_t storage_id) {
-  for (auto& [id, group] : state.groups) {
-    for (auto* initial : {&group.initial_voters, &group.initial_learners}) {
-      auto* named = lookup(*initial, node);
-      if (named != nullptr && *named != no_disk) *named = storage_id;
-    }
-  }
-}
-
-/// The node's disk is gone, so it will never confirm a deletion. If it returns all the same, it may
-/// have no tombstone, and must not take the initial configuration for the current one.
-void forget_replicas(directory& state, node_id node) {
-  set_initial_disk(state, node, no_disk);
-  if (state.hold.node == node) state.hold.groups.clear();
-  for (auto& [id, group] : state.groups) {
-    std::erase(group.leaving, node);
-    group.retiring.erase(node);
-  }
-  for (auto next = state.closing.begin(); next != state.closing.end();) {
-    close_on(state, (next++)->first, node);
-  }
-}
-
 outcome update_node(directory& state, node_record& node, const node_description& description) {
   if (description.storage_id == 0) return {};
   if (!node.has_registered()) {
     // A placeholder has created no replica yet.
     set_initial_disk(state, node.id, description.storage_id);
   } else if (node.description.storage_id != description.storage_id) {
-    // While placement is disabled, each group admits the new disk by itself.
-    if (state.mode != placement_mode::disabled) {
+    // Without placement, the peers reject the new disk until the node is replaced.
+    if (state.mode != placement_mode::every_node) {
       if (auto unused = check_unused(state, node.id); !unused) return unused;
     }
     forget_replicas(state, node.id);
@@ -116,6 +96,7 @@ outcome apply(directory& state, const entry_stamp& entry, const remove_node& ask
   }
   update_learners(state, entry.position);
   forget_replicas(state, asked.node);
+  if (state.roles) forget_voter(state, asked.node);
   return {};
 }
 
@@ -133,14 +114,14 @@ outcome apply(directory& state, const entry_stamp& entry, const set_down& asked)
 outcome apply(directory& state, const entry_stamp& /*entry*/, const set_draining& asked) {
   auto* node = lookup(state.nodes, asked.node);
   if (node == nullptr) return reject(rejection_code::unknown_node, asked.node);
-  if (state.mode == placement_mode::disabled) return reject(rejection_code::placement_disabled);
+  if (state.mode == placement_mode::every_node) return reject(rejection_code::placement_disabled);
   node->is_draining = asked.is_draining;
   return {};
 }
 
 outcome apply(directory& state, const entry_stamp& entry, const set_members& asked) {
   const auto& wanted = asked.members;
-  if (state.mode != placement_mode::disabled) return reject(rejection_code::placement_running);
+  if (state.decides_members()) return reject(rejection_code::placement_running);
   if (wanted != raft::make_configuration(wanted.voters, wanted.learners) ||
       wanted.members().size() != wanted.voters.size() + wanted.learners.size()) {
     return reject(rejection_code::invalid_argument);

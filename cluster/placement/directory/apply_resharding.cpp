@@ -69,7 +69,7 @@ std::string obstacle_to_switch(const directory& state, const entry_stamp& entry,
     const auto& shard = attempt.shards[i];
     if (is_used(state, shard.id)) return "another group has the id of a new shard";
     // Without placement, nothing would correct the members later.
-    if (state.mode == placement_mode::disabled &&
+    if (state.mode == placement_mode::every_node &&
         shard.peers != inherited_peers(state, app, i, count)) {
       return "the voters have changed";
     }

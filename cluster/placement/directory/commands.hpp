@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <variant>
@@ -21,7 +22,7 @@ struct register_node {
   node_description description;
 };
 
-/// The node must be no voter, and no member of a shard: drain it first.
+/// The node must be no voter, and no member of a shard: drain it, or give it the role `none`.
 struct remove_node {
   node_id node;
 };
@@ -191,9 +192,8 @@ struct report_started {
   raft::log_position entry;
 };
 
-/// While placement is disabled: gives every shard these members as its desired ones. A shard that
-/// has converged is left alone until they change again, so a restore can still demote its voters.
-/// Without members, the shards follow none from now on.
+/// Before `take_over`: gives every shard these members as its desired ones. Without members, the
+/// shards follow none from now on.
 struct set_members {
   raft::configuration members;
 };
@@ -209,12 +209,34 @@ struct place_kind {
   kind_layout layout;
 };
 
+// ---- from feature level 8, with placement_mode::every_node --------------------------------------
+
+/// From now on the directory decides the members of all groups. Each keeps those that it has, so
+/// nothing moves.
+struct take_over {
+  std::map<group_id, raft::configuration> actual;  ///< of the fixed groups, and the directory
+};
+
+/// Gives nodes a role in every group, or pins it in one. Each such group gets a new generation,
+/// and is left alone once it has converged, so a restore can still demote its voters.
+///
+/// A change of all groups also ends the pins of the placed ones. A role that is pinned in every
+/// fixed group becomes the cluster's, so a program may change its groups one by one. A node without
+/// any role is draining, and can be removed once the groups have followed.
+struct assign_roles {
+  group_id group;  ///< none: all
+  role_map roles;
+  bool stays_joint = false;
+  bool is_promotion = false;  ///< from the planner: rejected unless the nodes are still `joining`
+};
+
 /// The position of each alternative is its number in the log: only append.
-using command = std::variant<register_node, remove_node, set_down, set_draining, create_app,
-                             create_group, adopt_group, activate_version, remove_app, remove_group,
-                             enable_placement, set_paused, move_group, cancel_move,
-                             report_converged, confirm_deletion, reset_after_rescue, recreate_shard,
-                             begin_resharding, report_built, cancel_resharding, report_thawed,
-                             report_started, set_members, hold_groups, place_kind>;
+using command =
+    std::variant<register_node, remove_node, set_down, set_draining, create_app, create_group,
+                 adopt_group, activate_version, remove_app, remove_group, enable_placement,
+                 set_paused, move_group, cancel_move, report_converged, confirm_deletion,
+                 reset_after_rescue, recreate_shard, begin_resharding, report_built,
+                 cancel_resharding, report_thawed, report_started, set_members, hold_groups,
+                 place_kind, take_over, assign_roles>;
 
 }  // namespace troupe::placement

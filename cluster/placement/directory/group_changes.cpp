@@ -7,6 +7,11 @@
 #include "cluster/placement/directory/move_limits.hpp"
 
 namespace troupe::placement {
+namespace {
+
+constexpr std::uint64_t no_disk = UINT64_MAX;
+
+}  // namespace
 
 outcome check_node_list(const directory& state, const node_list& nodes) {
   if (nodes.empty() || std::ranges::adjacent_find(nodes, std::greater_equal{}) != nodes.end()) {
@@ -78,6 +83,42 @@ void reset_placement(directory& state, group_record& group, const raft::configur
   group.settled_voters = peers.voters;
   group.possible_voters.clear();
   set_desired(group, state.placement_of(group, peers.voters), now);
+}
+
+void settle(group_record& group, const raft::configuration& peers) {
+  group.desired = peers;
+  group.settled_voters = group.possible_voters = peers.voters;
+  group.leaving.clear();
+  group.is_converged = true;
+}
+
+void set_initial_disk(directory& state, node_id node, std::uint64_t storage_id) {
+  for (auto& [id, group] : state.groups) {
+    for (auto* initial : {&group.initial_voters, &group.initial_learners}) {
+      auto* named = lookup(*initial, node);
+      if (named != nullptr && *named != no_disk) *named = storage_id;
+    }
+  }
+}
+
+void forget_replicas(directory& state, node_id node) {
+  set_initial_disk(state, node, no_disk);
+  if (state.hold.node == node) state.hold.groups.clear();
+  for (auto& [id, group] : state.groups) {
+    std::erase(group.leaving, node);
+    group.retiring.erase(node);
+  }
+  for (auto next = state.closing.begin(); next != state.closing.end();) {
+    close_on(state, (next++)->first, node);
+  }
+}
+
+void forget_voter(directory& state, node_id node) {
+  for (auto& [id, group] : state.groups) {
+    std::erase(group.possible_voters, node);
+    std::erase(group.settled_voters, node);
+    if (group.settled_voters.empty()) group.settled_voters = group.desired.voters;
+  }
 }
 
 void erase_group(directory& state, group_id id) {

@@ -25,6 +25,15 @@ void withdraw_orders(directory& state, group_record& group);
 /// Records `peers` as the group's actual members.
 void reset_placement(directory& state, group_record& group, const raft::configuration& peers,
                      generation now);
+/// The group has `peers`, and is to keep them.
+void settle(group_record& group, const raft::configuration& peers);
+/// The node's disk is gone, so it will never confirm a deletion. If it returns all the same, it may
+/// have no tombstone, and must not take the initial configuration for the current one.
+void forget_replicas(directory& state, node_id node);
+/// Names the disk with which the node may start its groups from their initial configuration.
+void set_initial_disk(directory& state, node_id node, std::uint64_t storage_id);
+/// After the node's record was erased: no group counts on its vote any more.
+void forget_voter(directory& state, node_id node);
 void erase_group(directory& state, group_id id);
 void replace_with_tombstone(directory& state, group_id id, generation now);
 

@@ -37,6 +37,34 @@ bool group_record::counts_on(node_id node) const {
   return desired.contains(node) || has(leaving, node);
 }
 
+bool directory::stays_joint(const group_record& group) const {
+  if (!roles || group.generation != roles->joint || group.id == directory_group) return false;
+  return roles->joint_group.is_none() ? !group.is_placed() : roles->joint_group == group.id;
+}
+
+member_role directory::role_of(node_id node, const group_record* group) const {
+  const auto& peers = group != nullptr ? group->desired : members;
+  if (peers.is_voter(node)) return member_role::voter;
+  if (!peers.is_learner(node)) return member_role::none;
+  const auto is_its = [&](const promotion& due) {
+    return due.node == node &&
+           (due.group.is_none() || (group != nullptr && due.group == group->id));
+  };
+  return roles && std::ranges::any_of(roles->promotions, is_its) ? member_role::joining
+                                                                 : member_role::learner;
+}
+
+bool directory::runs(const node_record& node, const group_record& group) const {
+  if (group.is_placed()) return node.has_app(apps.at(group.app));
+  return group.id == directory_group || node.description.supported.contains(group.name);
+}
+
+bool directory::is_run(const group_record& group) const {
+  return std::ranges::any_of(nodes, [&](const auto& node) {
+    return !node.second.is_draining && runs(node.second, group);
+  });
+}
+
 bool directory::is_held(group_id group) const {
   return std::ranges::binary_search(hold.groups, group);
 }
@@ -108,12 +136,24 @@ raft::configuration directory::placement_of(const group_record& group, node_list
   if (group.is_placed() && has_members()) {
     learners = members.members();
     std::erase_if(learners, [&](node_id id) { return has(voters, id); });
-  } else if (!group.is_placed() || mode == placement_mode::disabled) {
+  } else if (!group.is_placed() || mode == placement_mode::every_node) {
     for (const auto& [id, node] : nodes) {
       if (!has(voters, id)) learners.push_back(id);
     }
   }
   return raft::make_configuration(std::move(voters), std::move(learners));
+}
+
+raft::configuration with_roles(raft::configuration peers, const role_map& roles) {
+  for (const auto& [id, role] : roles) {
+    if (role == member_role::joining && peers.is_voter(id)) continue;
+    std::erase(peers.voters, id);
+    std::erase(peers.learners, id);
+    if (role == member_role::none || role == member_role::lost) continue;
+    auto& list = role == member_role::voter ? peers.voters : peers.learners;
+    list = with(std::move(list), id);
+  }
+  return peers;
 }
 
 std::uint64_t era_of(raft::term term) {

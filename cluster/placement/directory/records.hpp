@@ -31,6 +31,7 @@ inline constexpr std::size_t groups_max = 10'000;
 /// From feature level 7: 50,000 groups of kinds, and room for the others.
 inline constexpr std::size_t many_groups_max = 55'000;
 inline constexpr std::size_t shards_max = 256;
+inline constexpr std::size_t pinned_promotions_max = 4'096;  ///< they share one row
 inline constexpr std::size_t worker_apps_max = 100;
 inline constexpr std::size_t worker_shards_max = 4'096;  ///< of all worker apps together
 
@@ -203,10 +204,37 @@ struct resharding_record {
   friend bool operator==(const resharding_record&, const resharding_record&) = default;
 };
 
+/// Where the groups go. The values are stored: never renumber them.
 enum class placement_mode : std::uint8_t {
-  disabled,  ///< every group is on every node; see directory::members
+  every_node,  ///< an operator gives each node its role, and no replica moves by itself
   running,
   paused,  ///< moves in progress finish, and only an operator starts new ones
+};
+
+/// What a node is to be in a group that is on every node. The values are stored.
+enum class member_role : std::uint8_t {
+  none,
+  learner,
+  joining,  ///< a learner that the planner promotes once it has caught up; a voter stays one
+  voter,
+  lost,  ///< like `none`, and its record ends at once, because a rescue has given the node up
+};
+using role_map = std::map<node_id, member_role>;
+
+struct promotion {
+  group_id group;  ///< none: in every group
+  node_id node;
+  friend bool operator==(const promotion&, const promotion&) = default;
+};
+
+/// The parts of an operator's changes that no group's desired members show.
+struct pending_roles {
+  std::vector<promotion> promotions{};  ///< of the nodes that are `joining`
+  /// The generation whose change of voters stays joint until the operator ends that, and its
+  /// group. None: all fixed groups.
+  generation joint{};
+  group_id joint_group{};
+  friend bool operator==(const pending_roles&, const pending_roles&) = default;
 };
 
 /// The groups whose members a restore changes by itself. Placement treats them as if it were
@@ -227,7 +255,7 @@ struct group_hold {
 enum class group_class : std::uint8_t { fixed, app_shard, worker_shard, of_kind };
 
 struct directory {
-  placement_mode mode = placement_mode::disabled;
+  placement_mode mode = placement_mode::every_node;
   std::uint32_t replicas = 3;  ///< voters per shard
   std::uint64_t repair_after_ms = 300'000;
   std::optional<std::uint64_t> load_moved_at_ms;  ///< when a move for load last converged
@@ -246,19 +274,33 @@ struct directory {
   /// The latest removal of a kind's group in each era; see era_of(). These take the place of
   /// tombstones, which would grow with every group that ever existed.
   std::map<std::uint64_t, generation> last_removals{};
-  /// While placement is disabled, from feature level 7: the members that every shard follows after
-  /// each change of them. Otherwise empty.
+  /// With placement_mode::every_node: the members of each group, unless an operator has changed
+  /// that group alone. Otherwise empty.
   raft::configuration members{};
+  /// With placement_mode::every_node, once the directory has taken over; see `take_over`.
+  std::optional<pending_roles> roles{};
   /// From feature level 7. It ends with its node's disk, and when an operator resumes placement.
   group_hold hold{};
   /// By kind; from feature level 7. Only those that restrict something.
   std::map<std::string, kind_layout> layouts{};
 
   [[nodiscard]] bool has_members() const { return !members.voters.empty(); }
-  /// Whether the group's leader has yet to report that it has reached `members`.
-  [[nodiscard]] bool is_following(const group_record& group) const {
-    return has_members() && group.is_placed() && !group.is_converged;
+  /// False only before `take_over`: the records of fixed groups then merely describe them.
+  [[nodiscard]] bool decides_members() const {
+    return mode != placement_mode::every_node || roles.has_value();
   }
+  /// Whether the group's leader has yet to report that it has reached the operator's roles.
+  [[nodiscard]] bool is_following(const group_record& group) const {
+    return has_members() && (group.is_placed() || roles) && !group.is_converged;
+  }
+  /// Whether the group's leader must use a joint configuration, and not leave it.
+  [[nodiscard]] bool stays_joint(const group_record& group) const;
+  /// In `group`, or in the cluster if that is null.
+  [[nodiscard]] member_role role_of(node_id node, const group_record* group) const;
+  /// Whether the node's program has the group's processor.
+  [[nodiscard]] bool runs(const node_record& node, const group_record& group) const;
+  /// Whether a node that stays has it. Any other group follows only when its processor returns.
+  [[nodiscard]] bool is_run(const group_record& group) const;
   [[nodiscard]] bool is_held(group_id group) const;
   /// Not once the node of the hold is lost: its replicas must be repaired before it can be removed.
   [[nodiscard]] bool must_stay(group_id group, std::uint64_t now_ms) const;
@@ -282,6 +324,9 @@ struct directory {
   [[nodiscard]] raft::configuration placement_of(const group_record& group, node_list voters) const;
   friend bool operator==(const directory&, const directory&) = default;
 };
+
+/// `peers` with these roles.
+raft::configuration with_roles(raft::configuration peers, const role_map& roles);
 
 /// Changes with each rescue of the directory. A rescue may lose entries, so a later generation
 /// implies knowledge of an earlier one only within an era.

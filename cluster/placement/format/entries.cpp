@@ -163,6 +163,17 @@ void fields(auto& f, codec::is<place_kind> auto& m) {
   f("layout", m.layout);
 }
 
+void fields(auto& f, codec::is<take_over> auto& m) {
+  f("actual", m.actual, map_rule<as::plain, configuration_rule>{many_groups_max});
+}
+
+void fields(auto& f, codec::is<assign_roles> auto& m) {
+  f("group", m.group);
+  f("roles", m.roles, map_rule<as::plain, as::at_most>{255, {}, up_to(member_role::lost)});
+  f("stays_joint", m.stays_joint);
+  f("is_promotion", m.is_promotion);
+}
+
 void fields(auto& f, codec::is<rejection> auto& m) {
   f("code", m.code, up_to(rejection_code::target_misplaced));
   f("node", m.node);

@@ -99,6 +99,18 @@ void fields(auto& f, codec::is<resharding_record> auto& m) {
   f("reason", m.reason, as::binary{resharding_reason_bytes_max});
 }
 
+void fields(auto& f, codec::is<promotion> auto& m) {
+  f("group", m.group);
+  f("node", m.node);
+}
+
+void fields(auto& f, codec::is<pending_roles> auto& m) {
+  f("promotions", m.promotions,
+    as::list{pinned_promotions_max + nodes_max, "promotion", as::tuple{2}});
+  f("joint", m.joint, position_rule{});
+  f("joint_group", m.joint_group);
+}
+
 void fields(auto& f, codec::is<log_clock> auto& m) {
   f("position", m.position);
   f("time_ms", m.time_ms);
@@ -187,6 +199,8 @@ class row_scope {
   void operator()(const enable_placement& /*asked*/) {
     add(row_kind::settings);
     add(row_kind::members);
+    add(row_kind::roles);
+    if (state_->roles) add_all_groups();
   }
   void operator()(const set_paused& /*asked*/) {
     add(row_kind::settings);
@@ -226,6 +240,20 @@ class row_scope {
   void operator()(const report_started& asked) { add_group(asked.group); }
   void operator()(const set_members& /*asked*/) {
     add(row_kind::members);
+    add_all_groups();
+  }
+  void operator()(const take_over& /*asked*/) {
+    add(row_kind::members);
+    add(row_kind::roles);
+    add_all_groups();
+  }
+  void operator()(const assign_roles& asked) {
+    add(row_kind::roles);
+    for (const auto& [id, role] : asked.roles) add_node(id);
+    const auto* pinned = lookup(state_->groups, asked.group);
+    if (pinned != nullptr && pinned->is_placed()) return add_group(asked.group);
+    add(row_kind::members);
+    add(row_kind::hold);
     add_all_groups();
   }
 
@@ -350,6 +378,8 @@ std::optional<std::string> row_at(const directory& state, std::string_view key) 
       configuration_rule::write(w, state.members);
       return std::move(w).take();
     }
+    case row_kind::roles:
+      return encode_record(state.roles ? &*state.roles : nullptr);
     case row_kind::hold: {
       if (state.hold.number == 0) break;
       codec::field_writer w;
@@ -399,6 +429,9 @@ bool load_row(directory& state, std::string_view key, std::string_view value) {
       configuration_rule::read(r, "members", state.members);
       return r.finish(true).has_value();
     }
+    case row_kind::roles:
+      state.roles = decode_record<pending_roles>(value);
+      return state.roles.has_value();
     case row_kind::hold: {
       codec::field_reader r(value);
       state.hold = {};
@@ -427,6 +460,7 @@ void unload_row(directory& state, std::string_view key) {
   if (kind == row_kind::resharding) state.reshardings.erase(std::string(key.substr(1)));
   if (kind == row_kind::layout) state.layouts.erase(std::string(key.substr(1)));
   if (kind == row_kind::members) state.members = {};
+  if (kind == row_kind::roles) state.roles.reset();
   if (kind == row_kind::hold) state.hold = {};
   if (kind == row_kind::node) state.nodes.erase(node_id{id_in(key)});
   if (kind == row_kind::group) unload_group(state, group_of(key));

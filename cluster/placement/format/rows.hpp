@@ -22,6 +22,7 @@ enum class row_kind : char {
   load_moved = 'l',
   members = 'm',
   node = 'n',
+  roles = 'o',
   group = 'p',
   removed = 'r',
   settings = 's',

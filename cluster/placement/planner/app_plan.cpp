@@ -12,7 +12,7 @@ using declarations = std::map<node_id, std::uint32_t>;
 
 /// The nodes that a new app would be placed on, if they declared it.
 node_list possible_hosts(const directory& state) {
-  if (state.mode == placement_mode::disabled) return default_voters(state);
+  if (state.mode == placement_mode::every_node) return default_voters(state);
   node_list nodes;
   for (const auto& [id, node] : state.nodes) {
     if (!node.is_down() && !node.is_draining) nodes.push_back(id);
@@ -105,7 +105,7 @@ app_plan plan_apps(const directory& state) {
 }
 
 std::size_t hosts_needed(const directory& state, const std::string& app) {
-  const auto voters = state.mode == placement_mode::disabled
+  const auto voters = state.mode == placement_mode::every_node
                           ? default_voters(state).size()
                           : std::min<std::size_t>(state.replicas_of(app), state.nodes.size());
   return voters / 2 + 1;

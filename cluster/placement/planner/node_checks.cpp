@@ -10,7 +10,7 @@ namespace troupe::placement {
 namespace {
 
 std::vector<wait> cluster_obstacles(const directory& state, const node_record& draining) {
-  if (state.mode == placement_mode::disabled) return {{wait_reason::placement_disabled, {}, {}}};
+  if (state.mode == placement_mode::every_node) return {{wait_reason::placement_disabled, {}, {}}};
   if (state.mode == placement_mode::paused) return {{wait_reason::placement_paused, {}, {}}};
   if (is_half_down(state) && !draining.is_given_up()) return {{wait_reason::half_down, {}, {}}};
   return {};

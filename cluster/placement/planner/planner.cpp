@@ -60,7 +60,7 @@ plan make_plan(const directory& state, const cluster_reports& reports, std::uint
 
 voter_lists place_new_groups(const directory& state, const cluster_reports& reports,
                              const app_record& app, std::size_t count, std::uint64_t now_ms) {
-  if (state.mode == placement_mode::disabled) return std::vector(count, default_voters(state));
+  if (state.mode == placement_mode::every_node) return std::vector(count, default_voters(state));
   load_table table(state, reports, now_ms);
   group_record record;
   record.app = app.name;

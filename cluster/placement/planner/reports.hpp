@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <unordered_map>
 #include <vector>
 
@@ -18,6 +19,11 @@ struct node_report {
   node_list unreachable;  ///< the nodes that this one cannot reach
   std::uint8_t election_priority = 4;
   std::vector<group_id> unfit_to_lead{};  ///< sorted; groups whose replica here has a problem
+  // The next two are set only for the planner, while every node holds every group.
+  /// When a node that has just started wants its share of the leaders; 0: now.
+  std::optional<std::uint64_t> share_in_ms{};
+  /// Of a node with a lowered priority; sorted. The groups that no running node has handed to it.
+  std::vector<group_id> elected{};
 };
 
 /// From a group's leader.
