@@ -319,6 +319,27 @@ TEST_CASE("news of an earlier connection changes nothing") {
   CHECK(r.socket->sent.size() == 2);
 }
 
+TEST_CASE("a request learns the ID of its own group from an error, and of no other") {
+  const std::string quoted = GENERATE("t:a", "t:b");
+  link_rig r;
+  r.up(1);
+  codec::request sent;
+  sent.group = "t:a";
+  const auto id = std::make_shared<raft::group_id>();
+  actors::send(*r.link, actors::forward_request{sent, r.t.now() + 5s, make_promise(r.heard), id});
+  r.t.run();
+  codec::request_reply reply;
+  reply.id = requests_in(r.socket->sent.back()).at(0).id;
+  reply.code = error_code::no_leader;
+  reply.message = "group '" + quoted + "@42' has no leader";
+  std::string body;
+  codec::append_reply(reply, body);
+  r.socket->events.frame(codec::frame_kind::replies, raft::bytes(std::move(body)));
+  r.t.run();
+  CHECK(*r.heard == answers{"no_leader"});
+  CHECK(id->value() == (quoted == "t:a" ? 42 : 0));
+}
+
 TEST_CASE("each request hears its own reply, once, whatever the order") {
   link_rig r;
   r.up(1);

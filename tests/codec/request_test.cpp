@@ -2,6 +2,7 @@
 #include <catch2/catch.hpp>
 
 #include "codec/group_name.hpp"
+#include "codec/reply_reasons.hpp"
 #include "tests/codec/samples.hpp"
 
 namespace request_test {
@@ -32,13 +33,101 @@ TEST_CASE("requests survive their encoding, any number in a body") {
   CHECK(codec::decode_requests(raft::bytes())->empty());
 }
 
-TEST_CASE("a waiting query has its index in the group's name, which an earlier release rejects") {
-  codec::request waiting{1, codec::request_kind::query, "t:a@7", 1, false, std::nullopt, {}};
-  waiting.after = raft::log_index{GENERATE(std::uint64_t{0}, UINT64_MAX)};
-  std::string body;
-  codec::append_request(waiting, body);
-  CHECK_THAT(body, Catch::Contains("t:a@7>" + std::to_string(waiting.after->value())));
-  CHECK(codec::decode_requests(raft::bytes(body)).value() == std::vector{waiting});
+TEST_CASE("the fields of a request are spelled within its group's name, as in 0.6.0") {
+  using enum codec::request_kind;
+  const codec::trace_context trace{"0123456789abcdef0123456789abcdef", "00000000000000a1"};
+  const auto on_wire = [](codec::request_kind kind, const std::string& group,
+                          const std::string& data = {}) {
+    return samples::encoded(
+        codec::request{1, kind, group, 1, false, std::nullopt, raft::bytes(data)});
+  };
+  codec::request r{1, propose, "t:a", 1, false, std::nullopt, {}};
+  r.group_id = raft::group_id{7};
+  std::string expected;
+  bool is_for_nodes = true;
+  SECTION("an ID") {
+    expected = on_wire(propose, "t:a@7");
+    is_for_nodes = false;
+  }
+  SECTION("a wait") {
+    r.kind = query;
+    r.after = raft::log_index{GENERATE(std::uint64_t{0}, UINT64_MAX)};
+    expected = on_wire(query, "t:a@7>" + to_string(*r.after));
+    is_for_nodes = false;
+  }
+  SECTION("a trace") {
+    r.trace = trace;
+    expected =
+        on_wire(propose, "#trace 00-0123456789abcdef0123456789abcdef-00000000000000a1-01 t:a@7");
+  }
+  SECTION("a barrier") {
+    r.kind = service;
+    r.service = codec::service_kind::barrier;
+    expected = on_wire(query_local, "#barrier", "t:a@7");
+  }
+  SECTION("a decision") {
+    r = {1, service, "", 1, false, std::nullopt, raft::bytes("x")};
+    r.service = codec::service_kind::control;
+    expected = on_wire(query_local, "#control", "x");
+  }
+  SECTION("a part") {
+    r = {1, service, "", 1, false, std::nullopt, raft::bytes("x")};
+    r.service = codec::service_kind::part;
+    r.part = "#workers shop";
+    expected = on_wire(query_local, "#workers shop", "x");
+  }
+  CHECK(samples::encoded(r) == expected);
+  CHECK(codec::decode_requests(raft::bytes(expected)).value() == std::vector{r});
+  CHECK(codec::is_for_nodes(r) == is_for_nodes);
+}
+
+TEST_CASE("a malformed ID, wait or trace stays part of the group's name") {
+  const std::string name =
+      GENERATE("t:a@0", "t:a@x", "plain@7", "g>07", "g>", "#trace ", "#trace x g");
+  for (const auto kind : {codec::request_kind::propose, codec::request_kind::query}) {
+    const codec::request r{1, kind, name, 1, false, std::nullopt, {}};
+    CHECK(codec::decode_requests(raft::bytes(samples::encoded(r))).value() == std::vector{r});
+    CHECK(codec::is_for_nodes(r) == name.starts_with('#'));
+  }
+}
+
+TEST_CASE("a trace that does not fit beside the group's name is left out") {
+  const auto name = std::string(64, 'k') + ':' + std::string(128, 'a');
+  codec::request r{1, codec::request_kind::propose, name, 1, false, std::nullopt, {}};
+  r.group_id = raft::group_id{UINT64_MAX};
+  auto traced = r;
+  traced.trace = {std::string(32, 'a'), std::string(16, 'b')};
+  CHECK(codec::decode_requests(raft::bytes(samples::encoded(traced))).value() == std::vector{r});
+}
+
+TEST_CASE("a retriable error gives the ID of the group that its message quotes") {
+  const auto read = [](error_code code, const std::string& message) {
+    codec::request_reply r;
+    r.code = code;
+    r.message = message;
+    r = codec::decode_replies(raft::bytes(samples::encoded(r))).value().at(0);
+    return r.group + ' ' + std::to_string(r.group_id.value());
+  };
+  CHECK(read(error_code::no_leader, "group 't:a@42' has no leader") == "t:a 42");
+  CHECK(read(error_code::not_leader, "it's a@b, not 'x' or 't:a@42'") == "t:a 42");
+  CHECK(read(error_code::refused, "group 't:a@42'") == " 0");
+  for (const char* message : {"", "t:a@42", "'t:a@42", "t:a@42'", "'t:a'", "'t:a@x'", "'a@42'"}) {
+    CHECK(read(error_code::no_leader, message) == " 0");
+  }
+}
+
+TEST_CASE("an error carries its reason, and only one of 0.6.0 gets it from the message") {
+  codec::request_reply r;
+  r.code = error_code::outcome_unknown;
+  r.message = "the command was applied, but its response is too large";
+  const auto in_message = codec::reason_in_message(r.code, r.message);
+  REQUIRE(in_message != error_reason::unspecified);
+  const auto body = samples::encoded(r);
+  const auto no_reason = samples::from_hex("c40100");
+  REQUIRE(body.ends_with(no_reason));
+  CHECK(codec::decode_replies(raft::bytes(body)).value() == std::vector{r});
+  const auto older = body.substr(0, body.size() - no_reason.size()) + samples::from_hex("c400");
+  CHECK(codec::decode_replies(raft::bytes(older)).value().at(0).reason == in_message);
 }
 
 TEST_CASE("a structured binding of an error has three names") {

@@ -33,16 +33,4 @@ TEST_CASE("a traceparent that is malformed or not sampled is ignored") {
   }
 }
 
-TEST_CASE("the name of a traced group has the documented form") {
-  const auto name = encode_traced_group({sample, "kv"});
-  CHECK(name == "#trace 00-0123456789abcdef0123456789abcdef-00000000000000a1-01 kv");
-  const auto read = decode_traced_group(name);
-  REQUIRE(read);
-  CHECK(read->parent == sample);
-  CHECK(read->group == "kv");
-  for (std::size_t size = 0; size <= name.rfind(' '); ++size) {
-    CHECK_FALSE(decode_traced_group(name.substr(0, size)));
-  }
-}
-
 }  // namespace trace_context_test

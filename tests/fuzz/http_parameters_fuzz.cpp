@@ -137,7 +137,6 @@ void check_picking(http::request request) {
 }
 
 void check_traceparent(std::string_view text) {
-  (void)codec::decode_traced_group(text);
   const auto read = codec::decode_traceparent(text);
   fuzz::demand(!read || codec::decode_traceparent(codec::encode_traceparent(*read)) == read,
                "a trace is passed on as it came", text);

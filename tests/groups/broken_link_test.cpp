@@ -14,7 +14,6 @@ struct parted_cluster : virtual_cluster {
   parted_cluster() : virtual_cluster(3) {
     start_all();
     for (auto& [id, n] : nodes()) {
-      n.backend->route_to_shards(n);
       for (const auto& [peer, other] : nodes()) {
         if (peer != id) n.facts->nodes->connected(peer, codec::oldest_live_level);
       }

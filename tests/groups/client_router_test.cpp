@@ -4,7 +4,6 @@
 
 #include <set>
 
-#include "groups/tables/local_groups.hpp"
 #include "tests/actors/actor_fixture.hpp"
 
 namespace client_router_test {
@@ -88,11 +87,11 @@ TEST_CASE("the router follows a hint to the leader at once and goes there first 
 TEST_CASE("a command that a kind's group has declined is not repeated in its successor") {
   router_rig r({"a:1", "b:1"});
   r.ask("w", 1s, "tenant:a");
-  const groups::group_entry declining("tenant:a", raft::group_id{42}, "tenant", true);
-  r.links["a:1"]->requests.back().done->fail(*declining.not_taken());
+  *r.links["a:1"]->requests.back().group_id = raft::group_id{42};
+  r.fail("a:1", error_code::no_leader);
   r.t.pass(50ms);
   REQUIRE(r.asked("b:1") == 1);
-  CHECK(r.links["b:1"]->requests[0].request.group == "tenant:a@42");
+  CHECK(codec::exact_name_of(r.links["b:1"]->requests[0].request) == "tenant:a@42");
   r.fail("b:1", error_code::unknown_group);
   CHECK(*r.heard == answers{"w unknown_group"});
 }

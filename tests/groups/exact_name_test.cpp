@@ -1,5 +1,7 @@
-// Released clients take a group's exact name from the text of an error, and address their retries
-// to it. So these texts are part of the wire format.
+// Clients take a group's ID from the text of an error, and address their retries to it. So these
+// texts are part of the wire format.
+#include "groups/requests/forwarder.hpp"
+#include "groups/requests/local_backend.hpp"
 #include "tests/groups/group_fixture.hpp"
 
 namespace exact_name_test {
@@ -15,23 +17,43 @@ TEST_CASE("a replica of a kind's group quotes its exact name when it declines a 
                           }};
   spec.app = "tenant";
   spec.is_of_kind = true;
+  const auto entry = std::make_shared<groups::group_entry>(spec.name, spec.id, spec.app, true);
+  g.node.groups->put(entry);
+  g.node.router->set(g.t.keep(groups::spawn_forwarder(
+      *g.t.system, {g.node.facts, g.node.groups, g.node.links, *g.t.ticker})));
+  groups::local_backend backend(g.node.facts, g.node.groups, [&g] { return g.t.now(); });
+  backend.route_to_shards(g.node);
   g.member = g.t.keep(groups::spawn_group(*g.t.system, g.node, spec));
   actors::send(*g.member, actors::due{});
   g.t.run();
-  const bool knows_leader = GENERATE(false, true);
-  if (knows_leader) g.from(2, raft::term{1}, raft::heartbeat_request{});
 
-  error why;
-  const auto done =
-      std::make_shared<actors::promise>([&why](const result& r) { why = r.error(); }, error{});
-  actors::send(*g.member,
-               groups::propose_request{raft::bytes("a"), {}, g.t.now() + 5s, false, done});
+  auto expected = error_code::no_leader;
+  SECTION("it knows no leader") {
+    entry->set_actor(*g.member);
+  }
+  SECTION("it knows the leader") {
+    entry->set_actor(*g.member);
+    g.from(2, raft::term{1}, raft::heartbeat_request{});
+    expected = error_code::not_leader;
+  }
+  SECTION("it drops the command") {}
+  SECTION("the forwarder is gone too") {
+    g.node.router->set(std::nullopt);
+  }
+
+  codec::request_reply reply;
+  backend.submit({.group = "tenant:a", .timeout_ms = 5'000, .expected_term = {}, .data = {}},
+                 {groups::request_source::peer}, [&reply](const result& r) {
+                   reply.code = r.error().code;
+                   reply.message = r.error().message;
+                 });
   g.t.run();
-  CHECK(why.code == (knows_leader ? error_code::not_leader : error_code::no_leader));
-  const auto quoted = "'tenant:a@" + std::to_string(spec.id.value()) + "'";
-  CHECK_THAT(why.message, Catch::Contains(quoted));
-  CHECK_THAT(groups::group_entry(spec.name, spec.id, spec.app, true).not_taken()->message,
-             Catch::Contains(quoted));
+  entry->set_actor(std::nullopt);
+  CHECK(reply.code == expected);
+  CHECK_THAT(reply.message, Catch::Contains("'tenant:a@" + to_string(spec.id) + "'"));
+  std::string body;
+  codec::append_reply(reply, body);
+  CHECK(codec::decode_replies(raft::bytes(body)).value().at(0).group_id == spec.id);
 }
 
 }  // namespace exact_name_test

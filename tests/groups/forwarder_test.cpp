@@ -20,6 +20,24 @@ struct told_group {
   std::vector<groups::query_request> queries;
   std::vector<groups::transfer_request> transfers;
   std::vector<groups::change_request> changes;
+  std::vector<groups::control_request> controls;
+
+  /// Gives back all that it has been offered. Returns how many those were.
+  std::size_t decline(std::uint64_t leader) {
+    std::size_t count = 0;
+    const auto each = [&](auto& offered) {
+      for (const auto& r : std::exchange(offered, {})) {
+        r.done->decline(raft::node_id{leader});
+        ++count;
+      }
+    };
+    each(proposals);
+    each(queries);
+    each(transfers);
+    each(changes);
+    each(controls);
+    return count;
+  }
 };
 
 /// A member that keeps what it is asked.
@@ -41,10 +59,11 @@ groups::group_actor spawn_told_group(test_system& t, std::shared_ptr<told_group>
                 [](const actors::level_agreed&) {},
                 [](groups::rescue_request&) {},
                 [](const groups::found_groups&) {},
-                [](const groups::control_request&) {},
-                [=](groups::propose_request& r) { hear->proposals.push_back(std::move(r)); },
+                [=](groups::control_request& r) { hear->controls.push_back(std::move(r)); },
                 [=](groups::query_request& r) { hear->queries.push_back(std::move(r)); },
-                [](groups::request_batch&) {},
+                [=](groups::request_batch& batch) {
+                  for (auto& r : batch.proposals->take()) hear->proposals.push_back(std::move(r));
+                },
                 [=](groups::transfer_request& r) { hear->transfers.push_back(std::move(r)); },
                 [=](groups::change_request& r) { hear->changes.push_back(std::move(r)); },
                 [](const groups::snapshot_request&) {},
@@ -59,25 +78,36 @@ struct forwarder_rig {
   forwarder_rig() {
     auto known = std::make_shared<groups::node_facts>();
     known->self = raft::node_id{1};
-    known->nodes = std::make_shared<groups::peer_table>(std::map<raft::node_id, std::string>{},
-                                                        codec::known_nodes{});
+    known->nodes = std::make_shared<groups::peer_table>(
+        std::map<raft::node_id, std::string>{{raft::node_id{2}, "node:2"}}, codec::known_nodes{});
     patience = known->tick * known->election_timeout_ticks;
     for (std::uint64_t n : {1, 2, 3}) links->put(raft::node_id{n}, spawn_link(t, link));
     entry->set_actor(spawn_told_group(t, local));
     directory->put(entry);
-    forwarder =
-        t.keep(groups::spawn_forwarder(*t.system, {std::move(known), directory, links, *t.ticker}));
+    forwarder = t.keep(groups::spawn_forwarder(*t.system, {known, directory, links, *t.ticker}));
+    const groups::node_parts node;
+    node.router->set(forwarder);
+    backend.emplace(known, directory, [this] { return t.now(); });
+    backend->route_to_shards(node);
   }
-  ~forwarder_rig() { entry->set_actor(std::nullopt); }
+  ~forwarder_rig() {
+    backend->stop();
+    entry->set_actor(std::nullopt);
+  }
 
+  completion hear(const std::string& label) {
+    return [done = make_promise(heard, label)](result r) { done->answer(std::move(r)); };
+  }
+  /// The replica gives back what has been submitted.
+  void decline(std::uint64_t leader) {
+    t.run();
+    local->decline(leader);
+    t.run();
+  }
   void propose(const std::string& text, std::uint64_t leader,
                std::chrono::milliseconds timeout = 1s) {
-    actors::send(*forwarder,
-                 groups::forward_proposal{
-                     "g",
-                     raft::node_id{leader},
-                     {raft::bytes(text), {}, t.now() + timeout, true, make_promise(heard, text)}});
-    t.run();
+    backend->propose("g", raft::bytes(text), {timeout, {}}, hear(text));
+    decline(leader);
   }
   void leads(std::uint64_t node, bool former_is_gone = false) {
     actors::send(*forwarder, groups::leader_changed{"g", raft::node_id{node}, former_is_gone});
@@ -98,6 +128,7 @@ struct forwarder_rig {
       std::make_shared<groups::group_entry>("g", codec::group_id_of("g"));
   test_system t{[](caf::actor_system_config& c) { troupe::groups::register_messages(c); }};
   std::optional<groups::forwarder_actor> forwarder;
+  std::optional<groups::local_backend> backend;
 };
 
 /// Nodes 2, 3 and 4 hold the shard `app:0`.
@@ -117,10 +148,6 @@ struct one_shard : groups::group_placement {
   bool may_wait(const std::string&, std::string_view) const override { return false; }
   std::unique_ptr<groups::membership_plan> plan_for(const groups::group_spec&) override {
     return nullptr;
-  }
-  bool prepare_change(raft::group_id, const raft::configuration&,
-                      const raft::configuration&) override {
-    return true;
   }
   bool has_moved_from(raft::group_id, codec::generation, raft::node_id) const override {
     return false;
@@ -151,6 +178,12 @@ struct shard_rig {
         std::make_shared<groups::local_backend>(facts, node.groups, [this] { return t.now(); });
     backend->route_to_shards(node);
   }
+  shard_rig(const shard_rig&) = delete;
+  shard_rig& operator=(const shard_rig&) = delete;
+  ~shard_rig() {
+    backend->stop();
+    for (const auto& entry : node.groups->all()) entry->set_actor(std::nullopt);
+  }
 
   static std::string address_of(std::uint64_t n) { return "node:" + std::to_string(n); }
   completion hear() {
@@ -159,6 +192,23 @@ struct shard_rig {
     };
   }
   void propose() { backend->propose("app:0", raft::bytes("a"), {1s, {}}, hear()); }
+  /// Gives this node a replica, of a fixed group unless there is an `app`.
+  groups::group_entry_ptr add_replica(const std::string& name, const std::string& app = {},
+                                      bool is_of_kind = false) {
+    auto entry = std::make_shared<groups::group_entry>(name, raft::group_id{7}, app, is_of_kind);
+    entry->set_actor(spawn_told_group(t, local));
+    entry->set_serves(groups::group_entry::service::all);
+    node.groups->put(entry);
+    return entry;
+  }
+  void submit(groups::request_source from, const std::string& group, bool forwarded = true) {
+    codec::request sent;
+    codec::address_to(sent, group);
+    sent.timeout_ms = 60'000;
+    sent.forwarded = forwarded;
+    backend->submit(std::move(sent), {from}, hear());
+    t.run();
+  }
   /// Responds to the one request in flight. Returns its node, as "2" or "via 2"; or "none".
   std::string respond(error_code code, std::uint64_t hint = 0) {
     t.run();
@@ -177,6 +227,7 @@ struct shard_rig {
   std::shared_ptr<answers> heard = std::make_shared<answers>();
   test_system t{[](caf::actor_system_config& c) { troupe::groups::register_messages(c); }};
   std::map<std::uint64_t, std::shared_ptr<told_link>> links;
+  std::shared_ptr<told_group> local = std::make_shared<told_group>();
   groups::node_parts node;
   std::shared_ptr<groups::local_backend> backend;
 };
@@ -298,10 +349,11 @@ TEST_CASE("a former leader that answers in time is believed, and so is the one t
 
 TEST_CASE("a change of members is given up with its leader, another group's write is not") {
   forwarder_rig r;
-  actors::send(*r.forwarder,
-               groups::forward_change{
-                   "g", raft::node_id{2}, {{}, r.t.now() + 5s, true, make_promise(r.heard, "c")}});
-  r.t.run();
+  r.backend->change(
+      "g", {raft::joint_transition::automatic, {{raft::change_kind::remove, raft::node_id{3}, {}}}},
+      5s, r.hear("c"));
+  r.decline(2);
+  REQUIRE(r.link->requests.size() == 1);
   actors::send(*r.forwarder, groups::leader_changed{"another", raft::node_id{3}, true});
   r.t.run();
   CHECK(r.heard->empty());
@@ -311,10 +363,9 @@ TEST_CASE("a change of members is given up with its leader, another group's writ
 
 TEST_CASE("a query that its member could not serve comes back to it after a pause") {
   forwarder_rig r;
-  actors::send(*r.forwarder, groups::retry_query{"g",
-                                                 {raft::bytes("q"), consistency::linearizable,
-                                                  r.t.now() + 1s, make_promise(r.heard, "q")}});
-  r.t.run();
+  r.backend->query("g", raft::bytes("q"), {1s}, r.hear("q"));
+  r.decline(2);
+  CHECK(r.link->requests.empty());
   CHECK(r.local->queries.empty());
   r.t.pass(25ms);
   REQUIRE(r.local->queries.size() == 1);
@@ -324,21 +375,19 @@ TEST_CASE("a query that its member could not serve comes back to it after a paus
 TEST_CASE("transfers and changes that a member cannot take yet come back to it until it is late") {
   forwarder_rig r;
   const auto ask = [&](const std::string& label, std::chrono::milliseconds timeout) {
-    actors::send(*r.forwarder, groups::forward_transfer{"g",
-                                                        {},
-                                                        {"2", raft::node_id{2}, r.t.now() + timeout,
-                                                         true, make_promise(r.heard, label)}});
-    actors::send(*r.forwarder,
-                 groups::forward_change{
-                     "g", {}, {{}, r.t.now() + timeout, true, make_promise(r.heard, label)}});
-    r.t.run();
+    r.backend->transfer("g", "2", timeout, r.hear(label));
+    r.backend->change(
+        "g",
+        {raft::joint_transition::automatic, {{raft::change_kind::remove, raft::node_id{3}, {}}}},
+        timeout, r.hear(label));
+    r.decline(0);
   };
   ask("late", 15ms);
   CHECK(*r.heard == answers{"late no_leader", "late no_leader"});
   ask("in time", 60ms);
   r.t.pass(25ms);
   REQUIRE(r.local->transfers.size() == 1);
-  CHECK(r.local->transfers[0].peer == "2");
+  CHECK(r.local->transfers[0].to == raft::node_id{2});
   REQUIRE(r.local->changes.size() == 1);
   CHECK(r.heard->size() == 2);
 }
@@ -347,14 +396,121 @@ TEST_CASE("a trace is passed on to the leader") {
   forwarder_rig r;
   const auto trace = std::make_shared<groups::write_trace>(
       codec::trace_context{std::string(32, 'a'), std::string(16, 'b')}, "test", r.t.now());
-  groups::propose_request write{
-      raft::bytes("a"), {}, r.t.now() + 1s, true, make_promise(r.heard, "a")};
-  write.trace = trace;
-  actors::send(*r.forwarder, groups::forward_proposal{"g", raft::node_id{2}, std::move(write)});
-  r.t.run();
-  const auto traced = codec::encode_traced_group({trace->context(), "g"});
-  CHECK(r.link->requests.at(0).request.group == traced);
+  r.backend->propose("g", raft::bytes("a"), {.trace = trace.get()}, r.hear("a"));
+  r.decline(2);
+  CHECK(r.link->requests.at(0).request.trace == trace->context());
   CHECK(r.link->requests.at(0).request.data.view() == "a");
+}
+
+TEST_CASE("a decision that a follower declines goes to the leader, also if the group is full") {
+  forwarder_rig r;
+  while (r.entry->admit(0, groups::node_facts().requests_max, 1)) {
+  }
+  r.backend->control("g", {codec::control_kind::compare}, r.hear("compare"));
+  r.decline(2);
+  const auto& sent = r.link->requests.at(0).request;
+  CHECK(sent.service == codec::service_kind::control);
+  CHECK(codec::decode_group_control(sent.data.view()).value().group == r.entry->id());
+}
+
+TEST_CASE("declined writes keep their order and their places, and free those when they end") {
+  forwarder_rig r;
+  for (const auto* text : {"a", "b", "c"}) {
+    r.backend->propose("g", raft::bytes(text), {1s, {}}, r.hear(text));
+  }
+  r.decline(0);
+  r.t.pass(30ms);
+  r.decline(2);
+  CHECK(r.entry->waiting() == 3);
+  for (const auto& sent : r.link->requests) sent.done->answer(response{sent.request.data, {}, {}});
+  CHECK(*r.heard == answers{"a a", "b b", "c c"});
+  CHECK(r.entry->waiting() == 0);
+  CHECK(r.entry->waiting_bytes() == 0);
+}
+
+TEST_CASE("a write that its replica drops is repeated only if the replica has not taken it") {
+  const bool is_taken = GENERATE(false, true);
+  forwarder_rig r;
+  r.backend->propose("g", raft::bytes("a"), {1s, {}}, r.hear("a"));
+  r.t.run();
+  if (is_taken) {
+    r.local->proposals.at(0).done->if_dropped(
+        std::make_shared<const error>(error{error_code::outcome_unknown, {}, {}}));
+  }
+  r.local->proposals.clear();
+  r.t.pass(100ms);
+  CHECK(r.local->proposals.size() == (is_taken ? 0 : 1));
+  CHECK(*r.heard == (is_taken ? answers{"a outcome_unknown"} : answers{}));
+}
+
+TEST_CASE("a promise that a replica has declined can no longer answer or repeat its write") {
+  forwarder_rig r;
+  r.backend->propose("g", raft::bytes("a"), {1s, {}}, r.hear("a"));
+  r.t.run();
+  auto stale = r.local->proposals.at(0).done;
+  r.decline(2);
+  stale->decline(raft::node_id{3});
+  stale->fail(error_code::no_leader, "too late");
+  stale.reset();
+  r.t.pass(100ms);
+  CHECK(r.link->requests.size() == 1);
+  CHECK(r.local->proposals.empty());
+  CHECK(r.heard->empty());
+}
+
+TEST_CASE("a declined write of a client or peer is redirected or fails, and is not sent on") {
+  const auto from = GENERATE(groups::request_source::client, groups::request_source::peer);
+  const auto leader = GENERATE(as<std::uint64_t>{}, 0, 1, 2);
+  shard_rig r;
+  r.add_replica("g");
+  r.submit(from, "g");
+  REQUIRE(r.local->decline(leader) == 1);
+  r.t.pass(100ms);
+  CHECK(r.respond(error_code::ok) == "none");
+  CHECK(r.local->proposals.empty());
+  CHECK(*r.heard == answers{leader == 2 ? "not_leader" : "no_leader"});
+}
+
+TEST_CASE("a client that follows no hints has its write forwarded only by a node with a replica") {
+  shard_rig r;
+  r.add_replica("g");
+  r.submit(groups::request_source::client, "g", false);
+  r.local->decline(2);
+  CHECK(r.respond(error_code::ok) == "2");
+  r.submit(groups::request_source::client, "app:0", false);
+  CHECK(r.respond(error_code::ok) == "none");
+  CHECK(*r.heard == answers{"ok", "not_leader"});
+}
+
+TEST_CASE("a declined write does not reach a later group of the same name, but a query does") {
+  shard_rig r;
+  r.add_replica("t:a", "t", true);
+  r.backend->propose("t:a", raft::bytes("a"), {1s, {}}, r.hear());
+  r.backend->query("t:a", raft::bytes("q"), {1s}, r.hear());
+  r.t.run();
+  REQUIRE(r.local->decline(0) == 2);
+  const auto later = std::make_shared<groups::group_entry>("t:a", raft::group_id{8}, "t", true);
+  later->set_actor(spawn_told_group(r.t, r.local));
+  later->set_serves(groups::group_entry::service::all);
+  r.node.groups->remove(raft::group_id{7});
+  r.node.groups->put(later);
+  r.t.pass(30ms);
+  CHECK(r.local->proposals.empty());
+  CHECK(r.local->queries.size() == 1);
+  CHECK(*r.heard == answers{"unknown_group"});
+}
+
+TEST_CASE("a write that a shard's replica fails as it leaves goes to another holder") {
+  shard_rig r;
+  const auto entry = r.add_replica("app:0", "app");
+  r.propose();
+  r.t.run();
+  entry->set_takes_part(false);
+  const auto code = GENERATE(error_code::no_leader, error_code::outcome_unknown);
+  r.local->proposals.at(0).done->fail(code, "not a member");
+  CHECK(r.respond(error_code::ok) == (code == error_code::no_leader ? "2" : "none"));
+  CHECK(r.heard->size() == 1);
+  CHECK(entry->waiting() == 0);
 }
 
 TEST_CASE("a shard's leader is found by hints, and remembered until it fails") {
@@ -373,15 +529,14 @@ TEST_CASE("a shard's leader is found by hints, and remembered until it fails") {
 
 TEST_CASE("a write that a replica has sent to a former leader follows its hint, also by a relay") {
   shard_rig r;
-  actors::send(*r.node.router->get(),
-               groups::forward_proposal{
-                   "g",
-                   raft::node_id{2},
-                   {raft::bytes("a"), {}, r.t.now() + 1s, true, make_promise(r.heard, "a")}});
+  r.add_replica("g");
+  r.backend->propose("g", raft::bytes("a"), {1s, {}}, r.hear());
+  r.t.run();
+  r.local->decline(2);
   CHECK(r.respond(error_code::not_leader, 3) == "2");
   CHECK(r.respond(error_code::unreachable) == "3");
   CHECK(r.respond(error_code::refused).starts_with("via"));
-  CHECK(*r.heard == answers{"a refused"});
+  CHECK(*r.heard == answers{"refused"});
 }
 
 TEST_CASE("a name that may be new is unknown only after the node has caught up") {
@@ -518,30 +673,29 @@ TEST_CASE("a relay passes a request on once, and reports what became of it") {
   const auto code = GENERATE(error_code::ok, error_code::not_leader, error_code::unreachable,
                              error_code::outcome_unknown);
   shard_rig r;
-  codec::request sent;
-  sent.group = "app:0";
-  sent.timeout_ms = 1'000;
-  auto done = r.hear();
-  REQUIRE(r.backend->relay(sent, done));
-  done(raft::unexpected(error{error_code::not_leader, "", shard_rig::address_of(3)}));
+  r.add_replica("app:0", "app");
+  r.submit(groups::request_source::relay, "app:0", false);
+  r.local->decline(3);
   CHECK(r.respond(code, 4) == "3");
   r.t.pass(100ms);
   CHECK(r.respond(error_code::ok) == "none");
   CHECK(*r.heard == answers{std::string(name_of(code))});
 }
 
-TEST_CASE("a relay gives a write up with the leader that it has asked, also a traced one") {
+TEST_CASE("a relay without a replica passes a request to a holder, which does not relay it") {
   shard_rig r;
-  const codec::trace_context trace{std::string(32, 'a'), std::string(16, 'b')};
-  codec::request sent;
-  sent.kind = codec::request_kind::propose;
-  sent.group = GENERATE(false, true) ? codec::encode_traced_group({trace, "app:0"}) : "app:0";
-  sent.timeout_ms = 60'000;
-  auto done = r.hear();
-  REQUIRE(r.backend->relay(sent, done));
-  done(raft::unexpected(error{error_code::not_leader, "", shard_rig::address_of(3)}));
+  r.submit(groups::request_source::relay, "app:0", false);
+  CHECK(r.respond(error_code::not_leader, 4) == "2");
+  CHECK(*r.heard == answers{"not_leader"});
+}
+
+TEST_CASE("a relay gives a write up with the leader that it has asked") {
+  shard_rig r;
+  r.add_replica("app:0", "app");
+  r.submit(groups::request_source::relay, "app:0", false);
+  r.local->decline(3);
   r.t.run();
-  CHECK(r.links[3]->requests.at(0).request.group == sent.group);
+  REQUIRE(r.links[3]->requests.size() == 1);
   actors::send(*r.node.router->get(), groups::leader_changed{"app:0", raft::node_id{4}, true});
   r.t.run();
   CHECK(*r.heard == answers{"outcome_unknown"});

@@ -50,33 +50,37 @@ TEST_CASE("while a member loads, requests go to the forwarder and peers are not 
   g.from(2, raft::term{5}, raft::heartbeat_request{});
   actors::send(*g.member, actors::peer_lost{raft::node_id{2}});
   g.t.pass(5s);
-  REQUIRE(g.forwarder->proposals.size() == 1);
-  CHECK(g.forwarder->proposals[0].leader.is_none());
+  REQUIRE(g.declined->size() == 1);
+  CHECK(g.declined->at(0).is_none());
   CHECK_FALSE(g.status().available);
   CHECK(g.writer->jobs.empty());
 }
 
-TEST_CASE("while a member loads, transfers and changes of members go to the forwarder, too") {
+TEST_CASE("while a member loads, it declines transfers, changes of members and decisions, too") {
   scripted_group g;
   g.writer->silent = true;
   g.start();
-  const auto ask = [&](bool may_forward) {
-    actors::send(*g.member, groups::transfer_request{"2", raft::node_id{2}, g.t.now() + 5s,
-                                                     may_forward, make_promise(g.heard, "lead")});
-    actors::send(*g.member, groups::change_request{
-                                {}, g.t.now() + 5s, may_forward, make_promise(g.heard, "change")});
-    g.t.run();
-  };
-  ask(true);
+  const auto deadline = g.t.now() + 5s;
+  actors::send(*g.member, groups::transfer_request{raft::node_id{2}, deadline, g.promise("lead")});
+  actors::send(*g.member, groups::change_request{{}, deadline, g.promise("change")});
+  actors::send(*g.member, groups::control_request{{}, deadline, g.promise("control")});
+  g.t.run();
   CHECK(g.heard->empty());
-  REQUIRE(g.forwarder->transfers.size() == 1);
-  CHECK(g.forwarder->transfers[0].leader.is_none());
-  CHECK(g.forwarder->transfers[0].request.peer == "2");
-  REQUIRE(g.forwarder->changes.size() == 1);
-  CHECK(g.forwarder->changes[0].leader.is_none());
-  // Whoever forwarded it waits on its own side.
-  ask(false);
-  CHECK(*g.heard == answers{"lead not_leader", "change not_leader"});
+  CHECK(*g.declined == std::vector<raft::node_id>(3));
+}
+
+TEST_CASE("a follower declines what only the leader can do, and names the leader") {
+  scripted_group g;
+  g.start();
+  g.from(2, raft::term{1}, raft::heartbeat_request{});
+  const auto deadline = g.t.now() + 5s;
+  g.propose("a");
+  actors::send(*g.member, groups::transfer_request{raft::node_id{3}, deadline, g.promise("lead")});
+  actors::send(*g.member, groups::control_request{
+                              {codec::control_kind::compare}, deadline, g.promise("control")});
+  g.t.run();
+  CHECK(g.heard->empty());
+  CHECK(*g.declined == std::vector(3, raft::node_id{2}));
 }
 
 TEST_CASE("a member whose stores cannot be read stops the node and never serves") {
@@ -224,8 +228,8 @@ TEST_CASE("a higher term that arrives before queued proposals takes them all alo
   actors::send_urgent(*g.member, std::move(beat));
   g.t.run();
   CHECK(g.written().empty());
-  REQUIRE(g.forwarder->proposals.size() == 2);
-  CHECK(g.forwarder->proposals[0].leader == raft::node_id{3});
+  REQUIRE(g.declined->size() == 2);
+  CHECK(g.declined->at(0) == raft::node_id{3});
   CHECK(g.status().core.soft.term == next(term));
   CHECK(g.heard->empty());
 }
@@ -241,7 +245,7 @@ TEST_CASE("proposals of one turn share one term, whatever else the turn brings",
   g.propose("b");
   g.t.run();
   CHECK(g.written().empty());
-  REQUIRE(g.forwarder->proposals.size() == 2);
+  REQUIRE(g.declined->size() == 2);
   // Nothing of the old term leaves after the new one was seen.
   for (const auto& job : g.writer->jobs) {
     for (const auto& e : job.write->entries) CHECK(e->term == term);
@@ -346,7 +350,7 @@ TEST_CASE("a leader that hears of no majority steps down, by the clock alone") {
   CHECK(g.status().core.soft.role != raft::role::leader);
   g.propose("a");
   g.t.run();
-  CHECK(g.forwarder->proposals.size() == 1);
+  CHECK(g.declined->size() == 1);
 }
 
 TEST_CASE("a quiet follower is woken at its deadline, not for each heartbeat that it hears") {

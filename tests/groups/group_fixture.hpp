@@ -41,10 +41,6 @@ inline actors::log_writer_actor spawn_told_writer(test_system& t,
 }
 
 struct told_forwarder {
-  std::vector<groups::forward_proposal> proposals;
-  std::vector<groups::retry_query> queries;
-  std::vector<groups::forward_transfer> transfers;
-  std::vector<groups::forward_change> changes;
   std::vector<groups::leader_changed> leaders;
 };
 
@@ -53,17 +49,25 @@ inline groups::forwarder_actor spawn_told_forwarder(test_system& t,
   return t.keep(t.system->spawn(
       [](groups::forwarder_actor::pointer,
          const std::shared_ptr<told_forwarder>& hear) -> groups::forwarder_actor::behavior_type {
-        return {[=](groups::forward_proposal& f) { hear->proposals.push_back(std::move(f)); },
-                [=](groups::retry_query& q) { hear->queries.push_back(std::move(q)); },
-                [=](groups::forward_transfer& f) { hear->transfers.push_back(std::move(f)); },
-                [=](groups::forward_change& f) { hear->changes.push_back(std::move(f)); },
-                [=](const groups::leader_changed& c) { hear->leaders.push_back(c); },
-                [](const groups::route&) {},
-                [](const groups::hop_ended&) {},
-                [](actors::woken) {}};
+        return {[=](const groups::leader_changed& c) { hear->leaders.push_back(c); },
+                [](const groups::route&) {}, [](const groups::hop_ended&) {}, [](actors::woken) {}};
       },
       std::move(told)));
 }
+
+/// Records the leader that a replica names if it declines the request.
+class declinable final : public actors::promise {
+ public:
+  declinable(completion done, std::shared_ptr<std::vector<raft::node_id>> leaders)
+      : promise(std::move(done), error{error_code::outcome_unknown, "dropped", {}}),
+        leaders_(std::move(leaders)) {}
+  void decline(raft::node_id leader) override {
+    if (close()) leaders_->push_back(leader);
+  }
+
+ private:
+  std::shared_ptr<std::vector<raft::node_id>> leaders_;
+};
 
 /// Applies whatever it is given.
 inline actors::processor_actor spawn_yes(caf::actor_system& system,
@@ -164,8 +168,16 @@ class scripted_group {
     t.run();
   }
   void propose(const std::string& text, std::optional<raft::term> expected = std::nullopt) {
-    actors::send(*member, groups::propose_request{raft::bytes(text), expected, t.now() + 5s, true,
-                                                  make_promise(heard, text), false, t.now()});
+    auto batch = groups::newest_batch().add(
+        {raft::bytes(text), expected, t.now() + 5s, promise(text), false, t.now()});
+    actors::send(*member, groups::request_batch{std::move(batch), {}});
+  }
+  /// Ends up in `heard`, as with make_promise(), or in `declined`.
+  actors::promise_ptr promise(const std::string& label) {
+    auto hear = [into = heard, label](result r) {
+      make_promise(into, label)->answer(std::move(r));
+    };
+    return std::make_shared<declinable>(std::move(hear), declined);
   }
   group_status status() {
     group_status found;
@@ -208,6 +220,8 @@ class scripted_group {
   std::shared_ptr<told_forwarder> forwarder = std::make_shared<told_forwarder>();
   std::shared_ptr<std::vector<std::string>> applied = std::make_shared<std::vector<std::string>>();
   std::shared_ptr<answers> heard = std::make_shared<answers>();
+  std::shared_ptr<std::vector<raft::node_id>> declined =
+      std::make_shared<std::vector<raft::node_id>>();
   std::vector<actors::fetch_job> fetches;
   std::vector<std::string> fatal;
   test_system t{[](caf::actor_system_config& c) { troupe::groups::register_messages(c); }};

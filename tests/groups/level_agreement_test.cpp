@@ -111,10 +111,9 @@ TEST_CASE("a control entry follows the floor's entry, and does not wait until th
   group_below_floor g;
   g.start();
   g.win_election();
-  actors::send(*g.member, groups::control_request{{codec::control_kind::compare},
-                                                  g.t.now() + 5s,
-                                                  false,
-                                                  testing::make_promise(g.heard, "compare")});
+  actors::send(*g.member,
+               groups::control_request{
+                   {codec::control_kind::compare}, g.t.now() + 5s, g.promise("compare")});
   g.t.run();
   CHECK(g.entry_types() == std::vector{entry_type::no_op, entry_type::level, entry_type::control});
   CHECK(g.status().level == group_level::level_0);
@@ -132,14 +131,14 @@ TEST_CASE("a command waits while the floor's entry cannot be appended") {
   g.t.run();
   CHECK(g.entry_types() == std::vector{entry_type::no_op});
   CHECK(g.heard->empty());
-  REQUIRE(g.forwarder->proposals.size() == 1);
+  REQUIRE(g.declined->size() == 1);
 
   for (const std::uint64_t index : {1U, 2U}) {
     g.sync();
     g.acknowledge(led, index);
     g.t.pass(20ms);
   }
-  actors::send(*g.member, std::move(g.forwarder->proposals.front().request));
+  g.propose("x");
   g.t.run();
   CHECK(g.entry_types() == std::vector{entry_type::no_op, entry_type::level, entry_type::data});
 }

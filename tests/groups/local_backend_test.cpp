@@ -8,6 +8,7 @@ namespace local_backend_test {
 
 using namespace troupe;
 using namespace troupe::testing;
+using kind = codec::request_kind;
 
 namespace {
 
@@ -30,6 +31,13 @@ struct backend_rig : scripted_group {
     backend->propose(group, raft::bytes(text), {5s, {}}, [into = heard](const result& r) {
       into->push_back(r ? std::string(r->data.view()) : std::string(name_of(r.error().code)));
     });
+  }
+
+  void gather(groups::gathered_requests& together, kind what, const std::string& group,
+              const std::string& text, completion done) {
+    backend->submit({0, what, group, 5'000, true, {}, raft::bytes(text)},
+                    {.source = groups::request_source::peer, .together = &together},
+                    std::move(done));
   }
 
   groups::group_entry_ptr entry =
@@ -109,12 +117,12 @@ TEST_CASE("requests that came together are admitted one by one, and answered one
                       (r ? std::string(r->data.view()) : std::string(name_of(r.error().code))));
     };
   };
-  groups::gathered_requests together(*b.backend);
-  together.propose("orders", raft::bytes("a"), {5s, {}}, true, hear("first"));
-  together.query("orders", raft::bytes("b"), {5s, consistency::local}, hear("second"));
-  together.propose("nobody", raft::bytes("c"), {5s, {}}, true, hear("third"));
-  together.propose("orders", raft::bytes("d"), {5s, {}}, true, hear("fourth"));
-  together.propose("orders", raft::bytes("e"), {5s, {}}, true, hear("fifth"));
+  groups::gathered_requests together;
+  b.gather(together, kind::propose, "orders", "a", hear("first"));
+  b.gather(together, kind::query_local, "orders", "b", hear("second"));
+  b.gather(together, kind::propose, "nobody", "c", hear("third"));
+  b.gather(together, kind::propose, "orders", "d", hear("fourth"));
+  b.gather(together, kind::propose, "orders", "e", hear("fifth"));
   CHECK(*b.heard == answers{"third unknown_group", "fifth overloaded"});
   CHECK(b.entry->waiting() == 3);
   together.hand_over();
@@ -135,9 +143,9 @@ TEST_CASE("requests that came together while no member is there surely did not h
   b.entry->set_actor(std::nullopt);
   answers heard;
   const auto hear = [&](const result& r) { heard.emplace_back(name_of(r.error().code)); };
-  groups::gathered_requests together(*b.backend);
-  together.propose("orders", raft::bytes("a"), {5s, {}}, true, hear);
-  together.query("orders", raft::bytes("b"), {5s, consistency::linearizable}, hear);
+  groups::gathered_requests together;
+  b.gather(together, kind::propose, "orders", "a", hear);
+  b.gather(together, kind::query, "orders", "b", hear);
   together.hand_over();
   CHECK(heard == answers{"no_leader", "no_leader"});
   CHECK(b.entry->waiting() == 0);

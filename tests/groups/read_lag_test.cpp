@@ -64,9 +64,9 @@ struct follower : scripted_group {
 TEST_CASE("a shard's replica that is far behind gives up its queries until it has caught up") {
   follower g(true);
   actors::send(*g.member, groups::query_request{raft::bytes("q"), consistency::linearizable,
-                                                g.t.now() + 5s, make_promise(g.heard, "q")});
+                                                g.t.now() + 5s, g.promise("q")});
   g.fall_behind();
-  CHECK(g.forwarder->queries.size() == 1);
+  CHECK(g.declined->size() == 1);
   CHECK(g.entry->serves() == groups::group_entry::service::local_reads);
   CHECK(g.why_not_ready().empty());
   g.append(2);

@@ -49,7 +49,7 @@ TEST_CASE("a leader whose disk has been at one write for too long makes way to w
   // What comes now is for the next leader.
   g.propose("y");
   g.t.run();
-  REQUIRE(g.forwarder->proposals.size() == 1);
+  REQUIRE(g.declined->size() == 1);
   const auto next = raft::term{term.value() + 1};
   g.from(2, next, raft::vote_request{false, true, raft::log_index{2}, term});
   g.t.run();

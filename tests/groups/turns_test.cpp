@@ -79,7 +79,7 @@ struct waiting_leader : scripted_group {
 
   /// As a caller does. True if that took a message.
   bool add(const std::string& text) {
-    auto fresh = newest.add({raft::bytes(text), {}, t.now() + 5s, true, make_promise(heard, text)});
+    auto fresh = newest.add({raft::bytes(text), {}, t.now() + 5s, promise(text)});
     const bool is_sent = fresh != nullptr;
     if (is_sent) actors::send(*member, groups::request_batch{std::move(fresh), {}});
     t.run();
@@ -238,8 +238,8 @@ TEST_CASE("a waiting batch goes to the new leader") {
   g.add("b");
   g.from(2, next(g.term), raft::heartbeat_request{});
   g.t.run();
-  REQUIRE(g.forwarder->proposals.size() == 2);
-  CHECK(g.forwarder->proposals[0].leader == raft::node_id{2});
+  REQUIRE(g.declined->size() == 2);
+  CHECK(g.declined->at(0) == raft::node_id{2});
   CHECK(g.status().core.last == g.last);
 }
 

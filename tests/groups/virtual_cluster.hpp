@@ -71,6 +71,7 @@ class virtual_cluster {
     n.facts = facts_of(id);
     n.backend =
         std::make_shared<groups::local_backend>(n.facts, n.groups, [this] { return t.now(); });
+    n.backend->route_to_shards(n);
     n.queries = std::make_shared<groups::query_pool>(*t.system, 1, 1024);
     network->listening[id] =
         std::make_shared<groups::inbound_service>(n.facts, n.groups, n.backend, n.intake);
@@ -94,14 +95,18 @@ class virtual_cluster {
     for (const auto& name : groups_) add(id, std::make_shared<counting>(name));
   }
   error add(raft::node_id id, const std::shared_ptr<processor>& p) {
+    return add(id, {p->group(), [p](const group_context&) { return p; }});
+  }
+  /// Adds the one group that has the definition's name.
+  error add(raft::node_id id, const kind_definition& defined) {
     auto& n = nodes_.at(id);
-    const auto name = p->group();
+    const auto& name = defined.name;
     const groups::replica_start start{raft::make_configuration(n.facts->listed), false, false,
                                       true};
     n.facts->nodes->set_founding(codec::group_id_of(name), {start, true});
+    const group_context group{{name, codec::group_id_of(name)}, {name, n.backend}};
     const auto done = ask<groups::added>(
-        t, *n.registry,
-        groups::add_group{{name, codec::group_id_of(name), groups::host_maker(p, n.queries)}});
+        t, *n.registry, groups::add_group{groups::spec_of(defined, group, n.queries)});
     REQUIRE(done);
     return done->why;
   }
@@ -109,12 +114,14 @@ class virtual_cluster {
   void stop(raft::node_id id) {
     network->listening.erase(id);
     auto& n = nodes_.at(id);
+    n.backend->stop();
     test_system::end(*n.registry);
     t.run();
     n.registry.reset();
     for (const auto& entry : n.groups->all()) entry->set_actor(std::nullopt);
     for (const auto& child : n.children->take()) test_system::end(child);
     n.links->clear();
+    n.router->set(std::nullopt);
     n.queries->stop();
     n.waker.stop();
     t.run();

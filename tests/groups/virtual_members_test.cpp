@@ -14,7 +14,7 @@ namespace {
 void change(virtual_cluster& c, node_id asked, const std::string& label,
             codec::wanted_change wanted) {
   c.at(asked).backend->change("orders", {raft::joint_transition::automatic, {std::move(wanted)}},
-                              5s, true, c.hear(label));
+                              5s, c.hear(label));
 }
 
 std::optional<caf::actor_addr> link_of(virtual_cluster& c, node_id from, node_id to) {
@@ -102,7 +102,7 @@ TEST_CASE("a new voter votes by itself once it has caught up, whoever leads by t
   c.t.pass(5s);
   CHECK(c.heard == std::vector<std::string>{"remove ok", "add ok"});
   CHECK(c.status(leader).core.peers == raft::make_configuration({leader, other}, {joins}));
-  c.at(leader).backend->transfer("orders", to_string(other), 5s, true, c.hear("transfer"));
+  c.at(leader).backend->transfer("orders", to_string(other), 5s, c.hear("transfer"));
   REQUIRE(c.t.pass_until([&] { return c.leader() == other; }));
   c.propose(other, "x");
   c.t.pass(1s);

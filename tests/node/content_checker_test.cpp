@@ -82,7 +82,9 @@ struct checker_rig {
     parts.facts = known;
     parts.groups = directory;
     parts.links = links;
-    checker.emplace(*t.system, parts);
+    checker.emplace(*t.system, parts, [](const auto&, const auto&, const completion& done) {
+      done(raft::unexpected(error{error_code::no_leader, "there is no replica actor", {}}));
+    });
   }
 
   void add(const groups::group_entry_ptr& group) {
@@ -296,8 +298,8 @@ TEST_CASE("two replicas that differ stop until the third returns or an operator 
 
   if (is_kept) {
     std::promise<bool> kept;
-    groups::send_control(replica(1), {codec::control_kind::keep, 1}, true,
-                         [&kept](const result& r) { kept.set_value(r.has_value()); });
+    c.at(1).inside().backend->control("counter", {codec::control_kind::keep, 1},
+                                      [&kept](const result& r) { kept.set_value(r.has_value()); });
     REQUIRE(kept.get_future().get());
   } else {
     c.start(absent);

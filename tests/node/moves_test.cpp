@@ -387,9 +387,9 @@ TEST_CASE("a node that stops hands its shards over to their other voters") {
 TEST_CASE("with placement enabled, a direct change of members is rejected") {
   placed_cluster c({});
   const auto done = std::make_shared<std::promise<result>>();
-  c.at(1).inside().backend->change(
-      shard, {.changes = {{raft::change_kind::remove, node_id{3}, {}}}}, patience, true,
-      [done](result r) { done->set_value(std::move(r)); });
+  c.at(1).inside().backend->change(shard,
+                                   {.changes = {{raft::change_kind::remove, node_id{3}, {}}}},
+                                   patience, [done](result r) { done->set_value(std::move(r)); });
   const auto answer = done->get_future().get();
   REQUIRE_FALSE(answer);
   CHECK(answer.error().code == error_code::refused);

@@ -127,7 +127,7 @@ class placed_cluster : public cluster {
     auto& n = *nodes().at(id);
     REQUIRE(eventually([&] {
       const auto done = std::make_shared<std::promise<void>>();
-      n.inside().backend->transfer(name, to_string(id), std::chrono::seconds{1}, true,
+      n.inside().backend->transfer(name, to_string(id), std::chrono::seconds{1},
                                    [done](const result&) { done->set_value(); });
       done->get_future().get();
       return status_on(id, name).core.soft.role == raft::role::leader;

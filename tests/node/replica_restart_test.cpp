@@ -58,7 +58,7 @@ TEST_CASE("a leadership transfer that arrives during a restart is served after i
   auto& asked = *c.nodes().at(c.await_leader());
   const auto outcome = std::make_shared<std::promise<result>>();
   restart_gap gap(asked);
-  asked.inside().backend->transfer("counter", to_string(target), patience, true,
+  asked.inside().backend->transfer("counter", to_string(target), patience,
                                    [outcome](result r) { outcome->set_value(std::move(r)); });
   gap.end();
   const auto transferred = outcome->get_future().get();

@@ -301,10 +301,13 @@ TEST_CASE("a node without the app does not forward a client's command, which it 
   REQUIRE(eventually([&] { return without.inside().cluster->route("tallies").has_value(); }));
   const std::string user;
   std::promise<result> outcome;
-  groups::gathered_requests from_client(*without.inside().backend, &user);
-  from_client.propose("tallies", raft::bytes(encode(durable::tick_command{})), {patience, {}}, true,
-                      [&outcome](result r) { outcome.set_value(std::move(r)); });
-  from_client.hand_over();
+  codec::request sent;
+  sent.group = "tallies";
+  sent.timeout_ms = 10'000;
+  sent.data = raft::bytes(encode(durable::tick_command{}));
+  without.inside().backend->submit(std::move(sent),
+                                   {.source = groups::request_source::client, .user = &user},
+                                   [&outcome](result r) { outcome.set_value(std::move(r)); });
   const auto r = outcome.get_future().get();
   REQUIRE_FALSE(r);
   CHECK(is_retriable(r.error().code));
