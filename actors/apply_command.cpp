@@ -7,8 +7,8 @@
 
 #include "actors/apply_hold.hpp"
 #include "actors/applying/monitored_state.hpp"
+#include "codec/applied_level.hpp"
 #include "codec/feature.hpp"
-#include "codec/missing_value.hpp"
 #include "codec/session_errors.hpp"
 #include "codec/time_stamp.hpp"
 #include "persistence/apply_records.hpp"
@@ -47,7 +47,7 @@ reply apply_plain(const command& c, persistence::state_write& write, const comma
     r = reply::refused("the processor failed");
   }
   if (!r.success) write.rollback();
-  if (monitored != nullptr) monitored->end_command(c.index, r);
+  write.end_command(c.index, r);
   return r;
 }
 
@@ -89,8 +89,9 @@ session_answer to_answer(const command& c, const reply& r, codec::group_level le
   return a;
 }
 
-reply decide(const command& c, persistence::state_write& write, const command_applier& apply) {
-  if (!c.in_session) return apply_plain(c, write, apply);
+reply decide(const command& c, bool in_session, persistence::state_write& write,
+             const command_applier& apply) {
+  if (!in_session) return apply_plain(c, write, apply);
   const auto sent = codec::decode_session(c.data);
   if (!sent) return reply::refused(sent.error().what);
   // The rule counts from the entry on that brought the level: replicas change to it together.
@@ -109,8 +110,7 @@ reply decide(const command& c, persistence::state_write& write, const command_ap
   }
   const auto decided = known.begin(header, c.term);
   if (const auto* answered = std::get_if<session_answer>(&decided)) return to_reply(*answered);
-  auto r = apply_plain({c.index, c.term, sent->command, false, c.version, c.level, c.time}, write,
-                       apply);
+  auto r = apply_plain({c.index, c.term, sent->command, c.version, c.time}, write, apply);
   known.remember(header, to_answer(c, r, level));
   // The client cannot tell a first reply from a repeated one, so it needs the same escape.
   if (!r.success && r.code == error_code::refused) {
@@ -130,22 +130,20 @@ reply decide_stamped(const command& c, persistence::state_write& write,
   return decide({.index = c.index,
                  .term = c.term,
                  .data = stamped->command,
-                 .in_session = stamped->kind == codec::stamped_kind::session_command,
                  .version = c.version,
-                 .level = c.level,
                  .time = time_point(time),
                  .is_expiry = stamped->kind == codec::stamped_kind::expiry},
-                write, apply);
+                stamped->kind == codec::stamped_kind::session_command, write, apply);
 }
 
 }  // namespace
 
-reply apply_command(const command& c, persistence::state_write& write,
+reply apply_command(const logged_command& c, persistence::state_write& write,
                     const command_applier& apply) {
-  const codec::unnamed_missing_values as_released(
-      !codec::supports(c.level, codec::feature::named_missing_values));
+  const codec::applying_at level(c.level);
   try {
-    return c.is_stamped ? decide_stamped(c, write, apply) : decide(c, write, apply);
+    if (c.type == raft::entry_type::timed) return decide_stamped(c, write, apply);
+    return decide(c, c.type == raft::entry_type::session, write, apply);
   } catch (const incompatible_program& e) {
     write.fail({persistence::status_code::held, e.what()});
   } catch (const std::exception& e) {

@@ -54,6 +54,8 @@ enum class feature : std::uint8_t {
   many_groups = 7,
   /// A group rejects commands from a restore's check of its data until its voters are back.
   closed_groups = 8,
+  /// The directory also decides the members while every node holds every group.
+  assigned_roles = 8,
   /// A backup has the number of replicas and the zones of each kind.
   saved_layouts = 8,
 

@@ -47,7 +47,7 @@ class remote_backend : public groups::timed_backend,
     codec::request r;
     r.kind =
         options.in_session ? codec::request_kind::propose_session : codec::request_kind::propose;
-    r.group = group;
+    codec::address_to(r, group);
     r.expected_term = options.expected_term;
     r.data = std::move(command);
     ask(std::move(r), options.timeout, std::move(done));
@@ -58,7 +58,7 @@ class remote_backend : public groups::timed_backend,
     codec::request r;
     const bool local = options.consistency == consistency::local;
     r.kind = local ? codec::request_kind::query_local : codec::request_kind::query;
-    r.group = group;
+    codec::address_to(r, group);
     r.data = std::move(request);
     r.after = options.after;
     if (!r.after || codec::kind_named_by(group).empty()) {
@@ -70,7 +70,8 @@ class remote_backend : public groups::timed_backend,
                       done = std::move(done)](const result& found) mutable {
       if (!found && is_retriable(found.error().code)) return done(found);
       const auto exact = exact_name_of(found, r.group);
-      if (!exact.empty()) r.group = exact;  // otherwise the node says why it rejects the query
+      // Without a name, the node says why it rejects the query.
+      if (!exact.empty()) codec::address_to(r, exact);
       self->ask(std::move(r), time_until(deadline), std::move(done));
     };
     ask_catalog({codec::catalog_action::find, group}, options.timeout, std::move(ask_found));
@@ -312,7 +313,7 @@ void client::ask_catalog(const codec::catalog_request& request, std::chrono::mil
 void client::transfer(const std::string& group, const std::string& peer, completion done) {
   codec::request r;
   r.kind = codec::request_kind::transfer;
-  r.group = group;
+  codec::address_to(r, group);
   r.data = raft::bytes(peer);
   internals_->backend->ask(std::move(r), std::chrono::seconds(5), std::move(done));
 }

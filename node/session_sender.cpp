@@ -33,7 +33,7 @@ session_sender::session_sender(group to, std::optional<session> given, pending_c
 
 void session_sender::add(group_command sent, clock::time_point arrived,
                          caf::response_promise promise) {
-  const auto deadline = deadline_after(clock::now(), sent.options.timeout);
+  const auto deadline = deadline_after(time_now(), sent.options.timeout);
   const bool goes_alone = pool_ && !fits_into_session(sent.data);
   window_.push_back({std::move(sent), arrived, deadline, std::move(promise), goes_alone});
   advance();
@@ -64,7 +64,7 @@ bool session_sender::try_next(pending_command& next) {
                         "the group was restored or created again while the command waited"));
     return true;
   }
-  const auto now = clock::now();
+  const auto now = time_now();
   if (now > next.deadline) {
     finish(next, unsent(error_code::no_leader, "the command timed out before it could be sent"));
     return true;
@@ -96,7 +96,7 @@ void session_sender::on_opened(session::opened made) {
   --in_flight_;
   if (made) {
     session_ = *std::move(made);
-    last_contact_ = clock::now();
+    last_contact_ = time_now();
   } else if (const auto code = made.error().code;
              is_full(code) || code == error_code::invalid_argument) {
     // The group has no room for a session, or takes none. It may well accept the command.
@@ -120,7 +120,7 @@ void session_sender::on_result(std::uint64_t number, result r) {
   if (code == error_code::outcome_unknown) last_unknown_ = std::max(last_unknown_, number);
   if (r) {
     last_applied_ = std::max(last_applied_, number);
-    last_contact_ = clock::now();
+    last_contact_ = time_now();
   }
   finish(at(number), std::move(r));
   advance();

@@ -399,7 +399,7 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   /// For a client there are groups only, as over HTTP.
   void refuse_questions_of_nodes(std::vector<codec::request>& asked) {
     std::erase_if(asked, [this](const codec::request& r) {
-      if (!codec::names_a_part(r.group)) return false;
+      if (!codec::is_for_nodes(r)) return false;
       reply(refusal(r.id, error_code::unknown_group,
                     "names that begin with '#' are reserved for nodes"));
       return true;

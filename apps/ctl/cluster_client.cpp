@@ -83,7 +83,8 @@ raft::expected<http_answer, failure> attempt(const std::string& endpoint,
                          .body = request.body,
                          .answer_bytes_max = body_bytes_max,
                          .connect_timeout = std::min(timeout, connect_timeout),
-                         .transfer_timeout = timeout};
+                         .transfer_timeout = timeout,
+                         .on_body = request.on_body};
   call.headers.emplace_back("User-Agent", "troupectl");
   asio::io_context context;
   actors::name_lookup names(context, {});

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -39,6 +40,7 @@ struct http_request {
   /// that waited for a leader took place.
   bool tells_patience = false;
   bool is_sign_in = false;  ///< it changes nothing, so it may be repeated after a proxy's page
+  std::function<bool(std::string_view)> on_body{};  ///< see http::client_call; only for ask()
 };
 
 struct http_answer {
