@@ -32,10 +32,6 @@ constexpr milliseconds pin_call_timeout{2'000};
 constexpr std::string_view unheld_warning =
     "its shards could not be saved together, so a restore may lose or repeat their messages";
 
-bool is_healthy_replica(const groups::group_entry& entry) {
-  return held_up(entry).empty() && !groups::is_out_of_service(entry.monitor()->state());
-}
-
 nlohmann::json describe_pinned(const pinned_group& shard) {
   auto channels = nlohmann::json::array();
   for (const auto& c : shard.channels().channels) {
@@ -182,6 +178,10 @@ class app_views::attempt {
   std::vector<wanted_shard> shards_;
 };
 
+bool app_views::is_healthy_replica(const groups::group_entry& entry) {
+  return held_up(entry).empty() && !groups::is_out_of_service(entry.monitor()->state());
+}
+
 placement::node_list app_views::reached_among(const placement::node_list& holders) const {
   placement::node_list found;
   const auto reached = calls_.reached();
@@ -278,15 +278,7 @@ raft::expected<app_view, error> app_views::pin_app(const std::string& app, bool 
     }
     if (broken && (broken->empty() || !is_held)) return std::move(next.view);
     drop(next.view.name);
-    if (!broken) {
-      auto why = broken.error();
-      if (directory->snapshot()->is_resharding(app)) {
-        why.message = "app " + app;
-        why.message.append(" is being resharded. Wait for that, or end it with: ");
-        why.message.append("troupectl app reshard ").append(app).append(" --cancel");
-      }
-      return raft::unexpected(std::move(why));
-    }
+    if (!broken) return raft::unexpected(broken.error());
     if (attempts == view_attempts_max) {
       return raft::unexpected(
           error{error_code::refused,
@@ -324,6 +316,7 @@ call_result app_views::answer(const call_message& request) {
   if (ask == "pin") return pin_here(view, fields.at("shards"), saved_as::stopped_shard);
   if (ask == "pin_as_it_is") return pin_here(view, fields.at("shards"), saved_as::it_is);
   if (ask == "first_parts") return first_parts(view, fields.at("shards"));
+  if (ask == "applied" && fields.contains("stored")) return describe_stored();
   if (ask == "applied") return describe_replicas(fields.at("ids"));
   call_message reply;
   if (ask == "part") {

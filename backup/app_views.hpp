@@ -2,21 +2,25 @@
 // belong together, and fetches them for a backup. A view may also have a batch of independent
 // groups. Independent of HTTP and of the backup file. See docs/internals/backup.md.
 //
-// Thread-safe. All functions block. A view lives on the nodes that hold its shards, so any node can
-// continue with it.
+// Thread-safe. All functions block. A view lives on the nodes that hold its shards.
 #pragma once
 
 #include <chrono>
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "backup/node_calls.hpp"
 #include "backup/pinned_views.hpp"
-#include "backup/rules/job_report.hpp"
+#include "backup/rules/backup_contents.hpp"
 #include "cluster/placement/directory/records.hpp"
+
+namespace troupe::groups {
+class group_entry;
+}
 
 namespace troupe::durable {
 
@@ -33,7 +37,6 @@ struct group_export {
   groups::job_outcome outcome = groups::job_outcome::done;
   std::string message{};  ///< the warning, or the cause of the failure
   raft::node_id holder{};
-  bool is_registered = true;
   std::vector<std::string> parts{};  ///< the first ones, and all of a small group
   raft::group_id id{};               ///< only of a kind's group
 };
@@ -42,6 +45,14 @@ struct group_exports {
   std::string view;                    ///< empty if no part is left to fetch
   std::vector<group_export> groups{};  ///< their positions are their shard numbers in the view
   bool is_directory_current = true;
+};
+
+using replicas_by_id = std::map<std::uint64_t, std::vector<groups::seen_replica>>;
+
+/// What the nodes hold that the directory may not list.
+struct stored_names {
+  std::set<std::string> fixed;          ///< founded and running, or unregistered
+  std::map<std::string, bool> unknown;  ///< placed groups, and whether a node runs them
 };
 
 /// The apps and kinds of the directory. Only a kind has its version.
@@ -59,15 +70,15 @@ class app_views {
   raft::expected<app_view, error> pin(const std::string& app);
   /// For an app that pin() cannot save: takes the best replica of each shard, without a hold.
   raft::expected<app_view, error> pin_best_replicas(const std::string& app);
-  /// Like pin(), for a group that is saved by itself. It is shard 0 of the view.
-  raft::expected<app_view, error> pin_group(const std::string& group);
   /// Up to groups_per_batch groups that are saved by themselves, each with its own outcome. Waits
   /// up to `patience` for the leader of one that has a majority, and otherwise takes its best
   /// replica. After an error, as when a node fails, try again.
   raft::expected<group_exports, error> export_groups(const std::vector<std::string>& names,
                                                      std::chrono::milliseconds patience);
-  /// False only if no running node has any data of the group.
-  [[nodiscard]] bool has_replica(raft::group_id group) const;
+  /// For these two, a peer that does not respond is like one that is down.
+  [[nodiscard]] raft::expected<replicas_by_id, error> ask_for_replicas(
+      const std::vector<std::uint64_t>& ids) const;
+  [[nodiscard]] raft::expected<stored_names, error> ask_for_stored() const;
   /// See pinned_group::part().
   raft::expected<std::string, error> part(const std::string& view, raft::node_id holder,
                                           std::uint32_t shard, std::uint64_t number) const;
@@ -103,6 +114,8 @@ class app_views {
                                saved_as form);
   groups::call_result first_parts(const std::string& view, const nlohmann::json& shards);
   [[nodiscard]] groups::call_result describe_replicas(const nlohmann::json& ids) const;
+  [[nodiscard]] groups::call_result describe_stored() const;
+  static bool is_healthy_replica(const groups::group_entry& entry);
 
   std::shared_ptr<node> node_;
   pinned_views local_;

@@ -58,7 +58,8 @@ inline raft::expected<std::size_t, std::string> best_survivor(
     for (const auto other : each.reached) {
       if (has(responded, other) || has(without_replica, other)) continue;
       return obstacle(each, "reaches node " + to_string(other) +
-                                ": add it to --endpoints, or stop it if it has no data");
+                                ", which has not responded with a replica: check the network, or "
+                                "stop it if it has no data");
     }
   }
   return position;

@@ -13,6 +13,7 @@
 #include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "node/node_internals.hpp"
+#include "node/node_membership.hpp"
 #include "persistence/replica_record.hpp"
 
 namespace troupe::groups {
@@ -108,7 +109,7 @@ error cluster_rescue::prepare(const placement::node_list& lost) {
   const auto end = std::chrono::steady_clock::now() + directory_rescue_timeout;
   for (;;) {
     auto why = try_directory_rescue();
-    if (why.code == error_code::ok) why = remove_from_healthy_groups(lost);
+    if (why.code == error_code::ok) why = give_up_on_every_node(lost);
     if (why.code == error_code::ok || std::chrono::steady_clock::now() > end) return why;
     std::this_thread::sleep_for(directory_rescue_pause);
   }
@@ -116,28 +117,14 @@ error cluster_rescue::prepare(const placement::node_list& lost) {
 
 /// A restore can leave one group without a quorum while the others keep theirs. As their member, a
 /// lost node would be admitted when it returns, and would lead the rescued group a second time.
-error cluster_rescue::remove_from_healthy_groups(const placement::node_list& lost) const {
-  const auto state = directory_->snapshot();
-  const bool shards_follow = state->has_members();
-  for (const auto& entry : node_->inside().groups->all()) {
-    if (entry->is_shard() ? shards_follow : entry->name() == codec::directory_group_name) continue;
-    const auto view = rescue_here(entry->exact_name(), {});
-    // A kind's group fails alone, and may wait for data that only the lost nodes have.
-    const auto* const record = placement::lookup(state->groups, entry->id());
-    const bool is_of_kind = record != nullptr && state->is_kind(record->app);
-    if (!view && !is_of_kind && view.error().code != error_code::unknown_group) return view.error();
-    if (!view || view->quorum != quorum_state::present) continue;
-    codec::membership_request removal;
-    for (const auto id : view->lost) {
-      if (placement::has(lost, id)) removal.changes.push_back({raft::change_kind::remove, id, {}});
-    }
-    if (removal.changes.empty()) continue;
-    awaited<result> changed;
-    node_->inside().backend->change(entry->exact_name(), removal, directory_rescue_timeout, true,
-                                    changed.taker());
-    if (const auto done = changed.wait(raft::unexpected(no_response())); !done) return done.error();
+error cluster_rescue::give_up_on_every_node(const placement::node_list& lost) const {
+  awaited<error> done;
+  give_up_nodes(*node_, lost, done.taker());
+  auto why = done.wait(no_response());
+  if (why.code != error_code::ok && why.code != error_code::shutting_down) {
+    why.code = error_code::no_leader;  // every other error may pass
   }
-  return {};
+  return why;
 }
 
 /// Every node chooses the same survivor, and its plan is valid once, so concurrent calls are safe.
@@ -269,14 +256,14 @@ raft::expected<cluster_remains, error> cluster_rescue::remains(
 }
 
 raft::expected<rescue_survey, error> cluster_rescue::survey() {
-  if (!directory_ || directory_->mode() == placement_mode::disabled) return rescue_survey{};
+  if (!directory_ || directory_->mode() == placement_mode::every_node) return rescue_survey{};
   const auto state = directory_->snapshot();
   auto found = remains(*state);
   if (!found) return raft::unexpected(found.error());
-  rescue_survey all{state->mode, calls_.reached(), {}, *std::move(found)};
+  rescue_survey all{state->mode, {}, *std::move(found)};
+  const auto reached = calls_.reached();
   for (const auto& [id, node] : state->nodes) {
-    if (all.mode == placement_mode::paused && node.is_draining &&
-        !placement::has(all.reached, id)) {
+    if (all.mode == placement_mode::paused && node.is_draining && !placement::has(reached, id)) {
       all.given_up.push_back(id);
     }
   }
@@ -288,7 +275,7 @@ error cluster_rescue::catch_up() const {
   awaited<error> done;
   directory_->catch_up(done.taker());
   auto why = done.wait(no_response());
-  if (why.code == error_code::ok && directory_->mode() == placement_mode::disabled) {
+  if (why.code == error_code::ok && directory_->mode() == placement_mode::every_node) {
     return {error_code::refused, "placement is not enabled", {}};
   }
   return why;
@@ -330,8 +317,11 @@ error cluster_rescue::reset_placement(const rescue_choices& chosen) {
 
 raft::expected<placement::node_list, error> cluster_rescue::remove(
     const placement::node_list& lost) {
-  if (auto why = catch_up(); why.code != error_code::ok) return raft::unexpected(why);
   placement::node_list left;
+  const bool is_placed = directory_ && directory_->mode() != placement_mode::every_node;
+  auto why = is_placed ? catch_up() : give_up_on_every_node(lost);
+  if (why.code != error_code::ok) return raft::unexpected(std::move(why));
+  if (!is_placed) return left;
   for (const auto id : lost) {
     if (!directory_->snapshot()->nodes.contains(id)) continue;
     awaited<directory_result> proposed;

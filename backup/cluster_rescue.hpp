@@ -21,8 +21,7 @@ class cluster_directory;
 using text_by_group = std::map<std::string, std::string>;
 
 struct rescue_survey {
-  placement::placement_mode mode = placement::placement_mode::disabled;
-  placement::node_list reached{};
+  placement::placement_mode mode = placement::placement_mode::every_node;
   placement::node_list given_up{};  ///< by a rescue that has not removed them yet
   cluster_remains remains{};        ///< empty while placement is disabled
 };
@@ -35,16 +34,12 @@ class cluster_rescue {
   /// need not know. While it is running, only the directory can be rescued.
   rescue_result rescue_group(const std::string& group, const std::string& plan);
 
-  /// Likewise for a batch of groups and their plans. Returns the error of each that is refused.
-  raft::expected<text_by_group, error> rescue_groups(const text_by_group& plans);
-  /// The same on `node`, for any number of groups.
+  /// Likewise on `node`, for any number of groups. Returns the error of each that is refused.
   [[nodiscard]] raft::expected<text_by_group, error> rescue_on(raft::node_id node,
                                                                const text_by_group& plans) const;
 
-  /// A page of this node's replicas, sorted; empty after the last. Leaves out those of removed
-  /// groups, and has a trouble for one that this node stores or should start, but does not run.
-  [[nodiscard]] std::vector<surveyed_replica> survivors_after(const std::string& group) const;
-  /// All those of `node`.
+  /// Sorted. Leaves out the replicas of removed groups, and has a trouble for one that the node
+  /// stores or should start, but does not run.
   [[nodiscard]] raft::expected<std::vector<surveyed_replica>, error> survivors_on(
       raft::node_id node) const;
 
@@ -66,7 +61,7 @@ class cluster_rescue {
   [[nodiscard]] rescue_result rescue_here(const std::string& group, std::string plan) const;
   /// What must precede the rescue of other groups than the directory, which lose the nodes `lost`.
   [[nodiscard]] error prepare(const placement::node_list& lost);
-  [[nodiscard]] error remove_from_healthy_groups(const placement::node_list& lost) const;
+  [[nodiscard]] error give_up_on_every_node(const placement::node_list& lost) const;
   [[nodiscard]] error try_directory_rescue();
   /// Fails if one of the `recreated` shards is about to start from a state that a resharding built.
   [[nodiscard]] raft::expected<cluster_remains, error> remains(
@@ -77,6 +72,9 @@ class cluster_rescue {
   [[nodiscard]] call_result local_replicas() const;
   [[nodiscard]] call_result local_views(const nlohmann::json& request);
   [[nodiscard]] std::set<std::string> replicas_to_survey() const;
+  /// A page of this node's replicas; empty after the last.
+  [[nodiscard]] std::vector<surveyed_replica> survivors_after(const std::string& group) const;
+  raft::expected<text_by_group, error> rescue_groups(const text_by_group& plans);
 
   std::shared_ptr<node> node_;
   std::shared_ptr<cluster_directory> directory_;

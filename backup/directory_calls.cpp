@@ -6,9 +6,9 @@
 
 namespace troupe::groups {
 
-error catch_up_with_directory(node& on) {
+error catch_up_with_directory(node& on, std::chrono::milliseconds timeout) {
   awaited<error> caught_up;
-  on.inside().cluster->catch_up(caught_up.taker());
+  on.inside().cluster->catch_up(caught_up.taker(), timeout);
   return caught_up.wait(no_response());
 }
 

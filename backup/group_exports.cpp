@@ -8,9 +8,10 @@
 #include "backup/cluster_survey.hpp"
 #include "backup/recovery_call.hpp"
 #include "backup/rules/backup_contents.hpp"
-#include "backup/state_copies.hpp"
 #include "cluster/directory/cluster_directory.hpp"
+#include "cluster/planning/replica_keeper.hpp"
 #include "codec/group_name.hpp"
+#include "codec/unnamed_group.hpp"
 #include "node/node_internals.hpp"
 
 namespace troupe::durable {
@@ -34,12 +35,17 @@ nlohmann::json describe_replica(const group_status& replica, raft::log_index las
   };
   auto voters = replica.core.peers.members();
   std::erase_if(voters, [&](raft::node_id id) { return !replica.core.peers.is_voter(id); });
+  const bool is_impaired = std::ranges::any_of(replica.problems, [](const group_problem& problem) {
+    return problem.kind != problem_kind::replies_differ &&
+           problem.kind != problem_kind::faulty_query;
+  });
   return {{"last", replica.core.last.value()},
           {"last_command", last_command.value()},
           {"voters", groups::json_of(voters)},
           {"unregistered", has(problem_kind::unregistered)},
           {"wrong", has(problem_kind::diverged) || has(problem_kind::conflict)},
-          {"disputed", has(problem_kind::no_majority)}};
+          {"disputed", has(problem_kind::no_majority)},
+          {"impaired", is_impaired}};
 }
 
 groups::seen_replica replica_in(raft::node_id node, const nlohmann::json& reply,
@@ -52,18 +58,18 @@ groups::seen_replica replica_in(raft::node_id node, const nlohmann::json& reply,
           shown.value("voters", std::set<std::uint64_t>{}),
           shown.value("unregistered", false),
           shown.value("wrong", false),
-          shown.value("disputed", false)};
+          shown.value("disputed", false),
+          shown.value("impaired", shown.value("unregistered", false))};
 }
 
-using replicas_by_id = std::map<std::uint64_t, std::vector<groups::seen_replica>>;
+}  // namespace
 
-/// A peer that does not respond is like one that is down.
-raft::expected<replicas_by_id, error> ask_for_replicas(const groups::node_calls& calls,
-                                                       const std::vector<std::uint64_t>& ids) {
+raft::expected<replicas_by_id, error> app_views::ask_for_replicas(
+    const std::vector<std::uint64_t>& ids) const {
   replicas_by_id all;
   for (const auto& [node, reply] :
-       calls.call_all({{{"ask", "applied"}, {"view", ""}, {"ids", ids}}})) {
-    if (!reply && node == calls.self()) return raft::unexpected(reply.error());
+       calls_.call_all({{{"ask", "applied"}, {"view", ""}, {"ids", ids}}})) {
+    if (!reply && node == calls_.self()) return raft::unexpected(reply.error());
     for (const auto id : reply ? ids : std::vector<std::uint64_t>{}) {
       const auto key = std::to_string(id);
       if (!reply->fields.contains(key) && !reply->fields.contains(key + "#")) continue;
@@ -73,7 +79,21 @@ raft::expected<replicas_by_id, error> ask_for_replicas(const groups::node_calls&
   return all;
 }
 
-}  // namespace
+raft::expected<stored_names, error> app_views::ask_for_stored() const {
+  stored_names all;
+  // A node of 0.6.0 reads this as a question about no replica, and lists nothing.
+  const groups::call_message request{
+      {{"ask", "applied"}, {"view", ""}, {"ids", nlohmann::json::array()}, {"stored", true}}};
+  for (const auto& [node, reply] : calls_.call_all(request)) {
+    if (!reply && node == calls_.self()) return raft::unexpected(reply.error());
+    if (!reply) continue;
+    all.fixed.merge(reply->fields.value("fixed", std::set<std::string>{}));
+    for (const auto& [name, runs] : reply->fields.value("unknown", std::map<std::string, bool>{})) {
+      all.unknown[name] |= runs;
+    }
+  }
+  return all;
+}
 
 class app_views::batch {
  public:
@@ -87,6 +107,7 @@ class app_views::batch {
     for (const auto& name : names) {
       if (auto why = add(name); why.code != error_code::ok) return why;
     }
+    if (auto why = pass_over_impaired(); why.code != error_code::ok) return why;
     read_commit_indexes(patience);
     views_.pin_on_candidates(result.view, saved_as::it_is, shards_);
     if (auto why = choose_best_replicas(); why.code != error_code::ok) return why;
@@ -131,7 +152,8 @@ class app_views::batch {
  private:
   struct member_facts {
     std::string address;  ///< a name that no other group can take
-    bool has_majority = false;
+    bool may_have_leader = false;
+    bool is_suspect = false;    ///< this node has no healthy replica, although it should
     bool knows_commit = false;  ///< it is `held_at`
   };
 
@@ -151,7 +173,9 @@ class app_views::batch {
     auto& facts = facts_.emplace_back(member_facts{name});
     auto& exported = result.groups.emplace_back();
     const auto local = parts_.groups->find(name);
-    exported.is_registered = local && !local->is_stand_in();
+    bool is_registered = local && !local->is_stand_in();
+    facts.is_suspect =
+        local ? !is_registered || !is_healthy_replica(*local) : codec::app_of_shard(name) == name;
     bool is_alone = true;
     parts_.cluster->read([&](const placement::directory& state) {
       const auto* const id = placement::lookup(state.group_ids, name);
@@ -159,14 +183,14 @@ class app_views::batch {
       const auto& record = state.groups.at(*id);
       const auto* const app = placement::lookup(state.apps, record.app);
       is_alone = *id != placement::directory_group && (app == nullptr || app->shard_count <= 1);
-      exported.is_registered |= std::ranges::any_of(state.nodes, [&](const auto& node) {
+      is_registered |= std::ranges::any_of(state.nodes, [&](const auto& node) {
         return app ? node.second.has_app(*app) : node.second.description.supported.contains(name);
       });
       shard.id = *id;
       shard.candidates = views_.reached_among(record.possible_voters);
       // During a move, the old voters or the new ones may lead.
-      facts.has_majority =
-          has_majority(record.settled_voters) || has_majority(record.desired.voters);
+      facts.may_have_leader = is_registered && (has_majority(record.settled_voters) ||
+                                                has_majority(record.desired.voters));
       if (!state.is_kind(record.app)) return;
       facts.address = codec::exact_group_name(name, *id);
       exported.id = *id;
@@ -174,11 +198,31 @@ class app_views::batch {
     if (!is_alone) return {error_code::refused, name + " cannot be saved by itself", {}};
     if (!shard.id.is_none()) return {};
     // The directory lists a group only some time after a program has added it.
-    const auto id = codec::is_valid_group_name(name) ? stored_group_id(*views_.node_, name)
-                                                     : raft::unexpected(error{});
-    if (id) shard = {name, *id, views_.reached_among(views_.calls_.reached())};
-    if (!id) exported.outcome = job_outcome::removed;
-    facts.has_majority = id.has_value();
+    if (codec::is_valid_group_name(name)) {
+      shard = {name, codec::stored_id_of(name), views_.reached_among(views_.calls_.reached())};
+      facts.may_have_leader = is_registered;
+    } else {
+      exported.outcome = job_outcome::removed;
+    }
+    return {};
+  }
+
+  /// Waiting does not help a group whose replicas are all impaired, as by a suspended processor.
+  error pass_over_impaired() {
+    std::vector<std::uint64_t> ids;
+    for (std::size_t i = 0; i < shards_.size(); ++i) {
+      if (facts_[i].is_suspect && facts_[i].may_have_leader) ids.push_back(shards_[i].id.value());
+    }
+    if (ids.empty()) return {};
+    const auto seen = views_.ask_for_replicas(ids);
+    if (!seen) return seen.error();
+    for (std::size_t i = 0; i < shards_.size(); ++i) {
+      const auto* const replicas = placement::lookup(*seen, shards_[i].id.value());
+      if (replicas != nullptr &&
+          std::ranges::all_of(*replicas, &groups::seen_replica::is_impaired)) {
+        facts_[i].may_have_leader = false;
+      }
+    }
     return {};
   }
 
@@ -190,14 +234,14 @@ class app_views::batch {
   void read_commit_indexes(std::chrono::milliseconds patience) {
     std::vector<std::size_t> open;
     for (std::size_t i = 0; i < shards_.size(); ++i) {
-      if (facts_[i].has_majority && result.groups[i].is_registered) open.push_back(i);
+      if (facts_[i].may_have_leader) open.push_back(i);
     }
     // A read fails at once if its leader does, although the next one is about to be elected.
     const auto end = std::chrono::steady_clock::now() + patience;
     for (auto left = patience; !open.empty() && left.count() > 0;) {
       std::map<std::size_t, groups::awaited<troupe::result>> reads;
       for (const auto i : std::exchange(open, {})) {
-        parts_.backend->barrier(facts_[i].address, left, true, reads[i].taker());
+        parts_.backend->barrier(facts_[i].address, left, reads[i].taker());
       }
       for (auto& [i, read] : reads) {
         const auto found =
@@ -221,7 +265,7 @@ class app_views::batch {
       if (is_open(i)) ids.push_back(shards_[i].id.value());
     }
     if (ids.empty()) return {};
-    const auto seen = ask_for_replicas(views_.calls_, ids);
+    const auto seen = views_.ask_for_replicas(ids);
     if (!seen) return seen.error();
     for (std::size_t i = 0; i < shards_.size(); ++i) {
       const auto* const replicas = placement::lookup(*seen, shards_[i].id.value());
@@ -277,40 +321,12 @@ raft::expected<group_exports, error> app_views::export_groups(const std::vector<
   return raft::unexpected(std::move(why));
 }
 
-raft::expected<app_view, error> app_views::pin_group(const std::string& group) {
-  batch only(*this);
-  auto why = only.pin({group}, single_group_patience);
-  const auto& pinned = only.result.groups.front();
-  if (why.code == error_code::ok && !only.result.is_directory_current) {
-    why = {error_code::no_leader, "the directory has no leader", {}};
-  }
-  if (why.code == error_code::ok && pinned.outcome == job_outcome::removed) {
-    why = {error_code::unknown_group, "there is no group " + group, {}};
-  }
-  // The caller gets no warning, and gives its own for a group that no node runs.
-  const bool is_usable = pinned.outcome == job_outcome::done ||
-                         (pinned.outcome == job_outcome::warned && !pinned.is_registered);
-  if (why.code == error_code::ok && !is_usable) {
-    why = {error_code::no_leader, "group " + group + " cannot be saved: " + pinned.message, {}};
-  }
-  if (why.code == error_code::ok) {
-    return app_view{only.result.view, {pinned.holder}, 0, {}, pinned.is_registered};
-  }
-  drop(only.result.view);
-  return raft::unexpected(std::move(why));
-}
-
-bool app_views::has_replica(raft::group_id group) const {
-  const auto seen = ask_for_replicas(calls_, {group.value()});
-  return !seen || seen->contains(group.value());
-}
-
 raft::expected<std::vector<std::string>, error> app_views::choose_best(
     std::vector<wanted_shard>& shards) const {
   std::vector<std::uint64_t> ids;
   ids.reserve(shards.size());
   for (const auto& shard : shards) ids.push_back(shard.id.value());
-  const auto seen = ask_for_replicas(calls_, ids);
+  const auto seen = ask_for_replicas(ids);
   if (!seen) return raft::unexpected(seen.error());
   std::vector<std::string> warnings;
   for (auto& shard : shards) {
@@ -346,6 +362,27 @@ groups::call_result app_views::first_parts(const std::string& view, const nlohma
       sizes.push_back(part->size());
       reply.bytes += *part;
     }
+  }
+  return reply;
+}
+
+groups::call_result app_views::describe_stored() const {
+  const auto& parts = node_->inside();
+  std::set<std::string> fixed;
+  for (const auto& group : parts.stored->unregistered()) {
+    if (group.stored.app.empty()) fixed.insert(group.stored.name);
+  }
+  for (const auto& entry : parts.groups->all()) {
+    if (entry->is_shard() || entry->is_stand_in()) continue;
+    if (entry->id() == placement::directory_group) continue;
+    // One that is still being introduced has no data.
+    if (parts.facts->nodes->founding_of(entry->id()).is_founded) fixed.insert(entry->name());
+  }
+  groups::call_message reply{{{"fixed", fixed}}};
+  if (!parts.replicas) return reply;
+  for (const auto& replica : parts.replicas->unaccounted()) {
+    if (replica.is_group_known) continue;
+    reply.fields["unknown"][replica.name] = parts.groups->find(replica.id) != nullptr;
   }
   return reply;
 }

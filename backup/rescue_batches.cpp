@@ -72,7 +72,7 @@ std::set<std::string> cluster_rescue::replicas_to_survey() const {
         all.insert(name);
       }
     }
-    if (state.mode != placement::placement_mode::disabled) return;
+    if (state.mode != placement::placement_mode::every_node) return;
     for (const auto& [id, group] : state.groups) {
       if (!state.is_kind(group.app) || !parts.apps->find(group.app)) continue;
       if (!placement::has(group.possible_voters, calls_.self())) continue;

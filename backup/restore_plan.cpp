@@ -360,7 +360,7 @@ std::vector<raft::node_id> remaining_voters(const restored_group& wanted,
     if (!placement::has(voters, id)) voters.insert(std::ranges::lower_bound(voters, id), id);
   }
   std::erase_if(voters, [&](raft::node_id id) { return !now.peers.contains(id); });
-  if (cluster.mode == placement::placement_mode::disabled) return voters;
+  if (cluster.mode == placement::placement_mode::every_node) return voters;
   std::erase_if(voters, [&](raft::node_id id) {
     const auto* const node = placement::lookup(cluster.nodes, id);
     return id != now.self && (node == nullptr || node->is_given_up());

@@ -131,7 +131,6 @@ bool restore_steps::advance_together(node_status now) {
   }
   const auto due = next_steps(together_, now);
   if (due.empty()) return false;
-  *node_.inside().is_restoring = true;
   const bool is_last = due.front().step == restore_step::bring_back;
   together_restored_ = is_last ? together_.groups.size() - due.size() : 0;
   for (const auto& [step, group, wanted] : due) {
@@ -216,7 +215,7 @@ bool restore_steps::has_left(const independent_group& group) {
     node_.inside().cluster->read([&](const placement::directory& state) {
       const auto* const record = placement::lookup(state.groups, group.id);
       is_removed = record == nullptr;
-      is_moved = !is_removed && state.mode != placement::placement_mode::disabled &&
+      is_moved = !is_removed && state.mode != placement::placement_mode::every_node &&
                  !record->counts_on(node_.inside().facts->self);
     });
     return is_removed || is_moved;
@@ -327,11 +326,9 @@ std::weak_ptr<const void> restore_steps::begin(restore_step step, restored_group
     node_.transfer(entry->exact_name(), to_string(now.core.self), done);
   } else if (change.changes.empty()) {
     return {};  // the last change is not committed yet
-  } else if (!entry->is_of_kind()) {
-    node_.change_members(entry->name(), change, done);  // this waits for the directory to follow
   } else {
     node_.inside().backend->change(
-        entry->exact_name(), change, step_patience, true,
+        entry->exact_name(), change, step_patience,
         [done](const result& r) mutable { done(r ? error{} : r.error()); });
   }
   return in_flight;

@@ -41,7 +41,7 @@ error await_committed_state(node& on, std::span<const group_entry_ptr> replicas,
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(end - clock::now());
     std::vector<awaited<result>> barriers(asked.size());
     for (std::size_t i = 0; i < asked.size(); ++i) {
-      on.inside().backend->barrier(asked[i]->exact_name(), left, true, barriers[i].taker());
+      on.inside().backend->barrier(asked[i]->exact_name(), left, barriers[i].taker());
     }
     for (auto barrier = barriers.begin(); const auto& replica : std::exchange(asked, {})) {
       const auto read = (barrier++)->wait(raft::unexpected(no_response()), left);

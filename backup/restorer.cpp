@@ -24,6 +24,7 @@
 #include "backup/restored_data.hpp"
 #include "backup/restored_kinds.hpp"
 #include "backup/restored_state.hpp"
+#include "cluster/directory/cluster_directory.hpp"
 #include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "groups/index_margin.hpp"
@@ -242,7 +243,7 @@ error restorer::check_current(const restore_plan& plan) {
   if (!plan.has_records && !codec::supports(agreed_level(*node_), codec::feature::closed_groups)) {
     return {};
   }
-  const bool is_placed = placed_ && mode() != placement::placement_mode::disabled;
+  const bool is_placed = placed_ && mode() != placement::placement_mode::every_node;
   return is_placed ? placed_->check_current(plan) : check_is_current(*node_, *states_, plan);
 }
 
@@ -255,12 +256,13 @@ error restorer::objection_to(const std::vector<std::string>& groups, const std::
 
 error restorer::objection_to_data(const std::vector<std::string>& groups,
                                   const std::string& origin) {
-  return mode() == placement::placement_mode::disabled ? objection_to(groups, origin)
-                                                       : placed_->objection_to_data(groups, origin);
+  return mode() == placement::placement_mode::every_node
+             ? objection_to(groups, origin)
+             : placed_->objection_to_data(groups, origin);
 }
 
 placement::placement_mode restorer::mode() const {
-  return placed_ ? placed_->directory()->mode : placement::placement_mode::disabled;
+  return placed_ ? placed_->directory()->mode : placement::placement_mode::every_node;
 }
 
 raft::expected<std::vector<restored_group>, error> restorer::new_groups(
@@ -283,7 +285,7 @@ raft::expected<placed_groups, error> restorer::admit(
       why.code != error_code::ok) {
     return raft::unexpected(std::move(why));
   }
-  const bool is_placed = cluster->mode != placement::placement_mode::disabled;
+  const bool is_placed = cluster->mode != placement::placement_mode::every_node;
   auto known = status_now();
   for (const auto& [id, group] : cluster->groups) {
     const auto runs_app = [&cluster, &app = group.app](const auto& node) {
@@ -486,7 +488,7 @@ raft::expected<std::set<std::string>, std::string> restorer::finished_apps(
     std::size_t restored = 0;
     std::size_t unmarked = 0;
     for (const auto& shard : shards) {
-      const auto why = mode() == placement::placement_mode::disabled
+      const auto why = mode() == placement::placement_mode::every_node
                            ? check_restored({shard}, plan.origin)
                            : placed_->check_restored({shard}, plan.origin);
       if (why.code == error_code::refused) continue;
@@ -597,7 +599,7 @@ bool restorer::awaits_data(const std::string& group, restore_plan& plan) {
   if (loop_.is_stopped()) return false;
   auto why = objection_to_data({group}, plan.origin);
   if (why.code == error_code::ok) {
-    why = mode() == placement::placement_mode::disabled
+    why = mode() == placement::placement_mode::every_node
               ? check_restored({group}, plan.origin)
               : placed_->check_restored({group}, plan.origin);
     if (why.code == error_code::refused) return true;
@@ -609,7 +611,7 @@ bool restorer::awaits_data(const std::string& group, restore_plan& plan) {
 /// What would reject the plan later, when groups have been removed for it.
 std::string restorer::foreseeable_rejection() {
   if (auto why = placed_->other_restore(); why.code != error_code::ok) return why.message;
-  if (mode() != placement::placement_mode::disabled) return {};
+  if (mode() != placement::placement_mode::every_node) return {};
   const auto self = node_->inside().facts->self;
   const std::set<std::string_view> chosen(wanted_.groups.begin(), wanted_.groups.end());
   std::vector<restored_group> fixed;
@@ -716,7 +718,7 @@ std::string restorer::plan_here(const std::vector<codec::backup_group>& groups,
       const auto stranded = now != nullptr ? stranded_group(name, now->core.peers, reached) : "";
       if (!stranded.empty()) why = stranded;
       // Without placement, a node that does not vote must not restore beside one that does.
-      const bool is_share = cluster->mode != placement::placement_mode::disabled;
+      const bool is_share = cluster->mode != placement::placement_mode::every_node;
       if (!is_independent || (now != nullptr && !is_share)) return why;
       plan.failed[name] = std::move(why);
       continue;
@@ -782,8 +784,8 @@ raft::expected<restore_plan, std::string> restorer::make_plan() {
   }
   plan.has_records = codec::supports(agreed_level(*node_), codec::feature::closed_groups);
   const auto now_ms = median_time_ms(*node_);
-  auto why = mode() == placement::placement_mode::disabled ? plan_here(*groups, now_ms, plan)
-                                                           : plan_shares(*groups, plan);
+  auto why = mode() == placement::placement_mode::every_node ? plan_here(*groups, now_ms, plan)
+                                                             : plan_shares(*groups, plan);
   if (!why.empty()) return raft::unexpected(std::move(why));
   return with_number(std::move(plan), now_ms);
 }
@@ -1002,7 +1004,6 @@ milliseconds restorer::reopen_groups(restore_plan& plan) {
 }
 
 void restorer::discard_accepted() {
-  *node_->inside().is_restoring = false;
   std::error_code ignored;
   // Atomic: a node that found only part of it at startup could neither continue nor start over.
   std::filesystem::rename(accepted(), incoming(), ignored);

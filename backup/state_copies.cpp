@@ -1,7 +1,6 @@
 #include "backup/state_copies.hpp"
 
 #include "cluster/directory/cluster_directory.hpp"
-#include "codec/unnamed_group.hpp"
 #include "node/node_internals.hpp"
 #include "persistence/durable_file.hpp"
 
@@ -39,19 +38,6 @@ std::string state_copies::scratch_directory() const {
 
 std::string state_copies::lasting_directory() const {
   return persistence::parent_of(node_->inside().roster_path) + "/restore";
-}
-
-raft::expected<raft::group_id, error> stored_group_id(node& on, const std::string& group) {
-  const auto& parts = on.inside();
-  const auto id = codec::stored_id_of(group);
-  if (const auto entry = parts.groups->find(group)) return entry->id();
-  if (parts.groups->find(id)) return id;
-  // A shard's id is not the hash of its name.
-  for (const auto& stored : parts.stored->unregistered()) {
-    if (stored.stored.name == group) return stored.id;
-  }
-  if (const auto is_stored = parts.stored->check(id); is_stored && *is_stored) return id;
-  return raft::unexpected(error{error_code::unknown_group, "there is no group " + group, {}});
 }
 
 bool is_shard_of_app(node& on, raft::group_id group) {

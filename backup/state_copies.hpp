@@ -41,9 +41,6 @@ class state_copies {
   std::shared_ptr<node> node_;
 };
 
-/// Of a registered or an unregistered group. Error: unknown_group.
-raft::expected<raft::group_id, error> stored_group_id(node& on, const std::string& group);
-
 /// By the node's view of the directory, so also if no node has the app's code.
 bool is_shard_of_app(node& on, raft::group_id group);
 

@@ -40,17 +40,15 @@ constexpr input_rule input_rules[] = {
     {"POST", "groups/*/move", " from to voters "},
     // A client may send back all that GET has shown, which the plan stands for.
     {"POST", "groups/*/rescue", " plan node quorum last_index last_term reached lost copy "},
-    {"POST", "rescue/pause", " lost "},
-    {"POST", "rescue/*", " lost adopt recreate "},
+    {"POST", "rescue", " plan adopt recreate timeout_ms "},
     {"POST", "placement/enable", " replicas repair_after_ms "},
     {"PUT", "kinds/*/placement", " replicas zones one_per_zone "},
     {"PUT", "nodes/*", " address "},
     {"POST", "nodes/*/replace", " address "},
     {"POST", "restore", " backup groups replace optional level reshard apps accounts ",
      body_form::members, " allows_failures "},
-    {"POST", "views", " groups wait_ms "},
+    {"POST", "backup", " groups timeout_ms needs_majority earlier head saved "},
     {"POST", "contents", " groups "},
-    {"POST", "survivors", " plans "},
     {"POST", "tokens", " user name ", body_form::fields},
     {"DELETE", "tokens", " user name ", body_form::fields},
     // A script for Nacos may send its `group` with every request. Users belong to none.
@@ -66,7 +64,6 @@ constexpr input_rule input_rules[] = {
     {"POST", "apps/*/resharding", {}, body_form::fields, " shards dry_run "},
     {"POST", "apps/*/start", {}, body_form::fields},
     {"POST", "apps/*/reset-time", {}, body_form::fields},
-    {"POST", "apps/*/views", {}, body_form::fields, " replicas "},
     // The other operations of an app check their parameters themselves.
     {"POST", "apps/*/*", {}, body_form::fields, "*"},
 };

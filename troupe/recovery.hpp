@@ -1,5 +1,5 @@
-// recovery: backup, restore and rescue for a program that embeds its nodes. troupectl does the same
-// through HTTP, with the same files. Independent of HTTP. Link troupe::troupe.
+// recovery: backup, restore and rescue for a program that embeds its nodes. troupectl has a node run
+// the same code, with the same files. Independent of HTTP. Link troupe::troupe.
 //
 // Call a function on any one node. Each blocks until it is done, so it fails with invalid_argument
 // on one of the node's own threads. After node::stop() it fails with shutting_down.
@@ -69,7 +69,7 @@ struct rescue_options {
 /// only they received are lost, even acknowledged ones, and they must never run with their data
 /// again.** All other nodes must be running. With placement, it also removes the lost nodes, and
 /// resumes placement. Errors: refused, which names the groups that need one of the options;
-/// change_pending after `timeout`. It may be repeated after either.
+/// change_pending after `timeout` without progress. It may be repeated after either.
 error rescue_cluster(node& on, std::vector<raft::node_id> lost, const rescue_options& options = {});
 
 }  // namespace troupe

@@ -54,12 +54,13 @@ void progress_line::clear() {
   }
 }
 
+bool progress_line::is_due() const {
+  return is_seen_ && std::chrono::steady_clock::now() >= next_;
+}
+
 void progress_line::show(std::uint64_t done, std::uint64_t all, const std::string& text) {
-  const auto now = std::chrono::steady_clock::now();
-  if (!is_seen_ || now < next_) {
-    return;
-  }
-  next_ = now + line_pause;
+  if (!is_due()) return;
+  next_ = std::chrono::steady_clock::now() + line_pause;
   is_dirty_ = true;
   const auto columns = progress_columns();
   const auto bar = columns < columns_for_bar_min ? "" : progress_bar(done, all);

@@ -8,8 +8,7 @@
 #include <vector>
 
 #include "apps/ctl/commands.hpp"
-#include "backup/rules/job_report.hpp"
-#include "codec/backup_format.hpp"
+#include "backup/rules/backup_assembly.hpp"
 
 namespace troupe::apps {
 
@@ -24,6 +23,8 @@ class progress_line {
   /// Updates at most a few times per second. A bar precedes the text unless `all` is 0 or the
   /// terminal is narrow. The text is truncated to the terminal's width, so put numbers first.
   void show(std::uint64_t done, std::uint64_t all, const std::string& text);
+  /// Whether show() would update it.
+  [[nodiscard]] bool is_due() const;
   void clear();
 
  private:
@@ -32,16 +33,7 @@ class progress_line {
   std::chrono::steady_clock::time_point next_;
 };
 
-struct saved_group {
-  codec::backup_group group;
-  std::uint64_t records = 0;
-  std::uint64_t hash = 0;
-  bool is_unchanged = false;  ///< copied from an earlier backup
-  bool is_of_kind = false;
-
-  /// While the backup was being made, or it could not be saved.
-  [[nodiscard]] bool was_removed() const { return is_of_kind && group.index.is_none(); }
-};
+using groups::saved_group;
 
 /// Prints a line to stderr, replacing the progress line.
 void print_warning(const std::string& text);

@@ -89,7 +89,6 @@ void warn_of_missing_writes(const std::vector<seen_replica>& replicas, backup_so
   for (const auto& voters : configurations) bound = std::max(bound, commit_bound(replicas, voters));
   if (bound == unknown_index) {
     source.warning = "too few of its replicas respond, so acknowledged writes may be missing";
-    source.advice = backup_advice::reach_more_nodes;
     return;
   }
   // Voters that were removed by a change in progress may have committed more.
@@ -100,8 +99,6 @@ void warn_of_missing_writes(const std::vector<seen_replica>& replicas, backup_so
                    " are not applied and cannot be included, so acknowledged writes may be missing";
   if (read.is_unregistered) {
     source.warning += "; start the nodes with its processor once, then back up again";
-  } else {
-    source.advice = backup_advice::see_status;
   }
 }
 
@@ -114,11 +111,24 @@ std::chrono::milliseconds patience_for_batch(std::chrono::milliseconds timeout,
   return std::min<std::chrono::milliseconds>(timeout, std::chrono::seconds{has_trouble ? 3 : 60});
 }
 
+std::string check_whole_apps(const std::vector<std::string>& selection,
+                             const std::vector<codec::backup_app>& apps) {
+  for (const auto& name : selection) {
+    const auto app = codec::app_of_shard(name);
+    if (app == name || codec::is_of_kind(apps, name)) continue;
+    return (name + " is one shard, and an app's shards belong together: use --group ").append(app);
+  }
+  return {};
+}
+
 raft::expected<codec::backup_head, std::string> backup_contents(
     const backup_survey& survey, const std::vector<std::string>& selection) {
+  if (auto why = check_whole_apps(selection, survey.apps); !why.empty()) {
+    return raft::unexpected(std::move(why));
+  }
   backup_selection selected(selection);
   codec::backup_head head;
-  head.level = survey.level < codec::backup_level_min ? 0 : survey.level;
+  head.level = recorded_level(survey.level);
   // Shards come first, because nodes keep old values for them from the start of the backup.
   for (const auto& app : survey.apps) {
     if (app.shard_count <= 1 || !selected.has(app.name)) continue;
@@ -142,6 +152,17 @@ raft::expected<codec::backup_head, std::string> backup_contents(
     return raft::unexpected("group " + *name + " does not exist");
   }
   return head;
+}
+
+group_presence presence_of(const std::vector<seen_replica>& replicas, bool reaches_all) {
+  const auto has_state = [](const seen_replica& r) { return r.applied > 0 || !r.is_impaired; };
+  if (std::ranges::any_of(replicas, has_state)) return group_presence::present;
+  const auto may_hide_data = [](const seen_replica& r) {
+    return r.is_wrong || r.is_disputed || r.last_command > 0;
+  };
+  const bool is_lost =
+      replicas.empty() ? !reaches_all : std::ranges::any_of(replicas, may_hide_data);
+  return is_lost ? group_presence::lost : group_presence::absent;
 }
 
 backup_source best_source(const std::vector<seen_replica>& replicas) {

@@ -1,6 +1,5 @@
 // backup_contents: which groups a backup has and in which order, and which replica it reads when no
-// leader knows what is committed. Pure: troupectl fills the inputs from HTTP routes, and a node
-// from its directory and its peers.
+// leader knows what is committed. Pure: a node fills the inputs from its directory and its peers.
 #pragma once
 
 #include <chrono>
@@ -42,6 +41,15 @@ struct backup_survey {
   std::uint32_t level = 0;               ///< the cluster's feature level
 };
 
+/// The backup_head::level of a cluster at this feature level.
+constexpr std::uint32_t recorded_level(std::uint32_t level) {
+  return level < codec::backup_level_min ? 0 : level;
+}
+
+/// Rejects the name of a single shard, which is consistent only with all others. Empty on success.
+std::string check_whole_apps(const std::vector<std::string>& selection,
+                             const std::vector<codec::backup_app>& apps);
+
 /// The head of a backup of the groups, apps and kinds in `selection`, or of all if that is empty.
 /// The caller adds its time, cluster and program. The error names what does not exist.
 raft::expected<codec::backup_head, std::string> backup_contents(
@@ -57,15 +65,21 @@ struct seen_replica {
   bool is_unregistered = false;
   bool is_wrong = false;     ///< it has diverged, or is in conflict with a peer
   bool is_disputed = false;  ///< the replicas differ, and no majority agrees
+  bool is_impaired = false;  ///< any problem keeps it from applying entries
 };
 
-/// What an operator can do about a warning depends on the tool.
-enum class backup_advice : std::uint8_t { none, reach_more_nodes, see_status };
+enum class group_presence : std::uint8_t {
+  present,  ///< a replica has a state, or is about to have one
+  absent,   ///< it has never taken a write, as while it is being introduced
+  lost,     ///< no replica has a state, but it may have had one
+};
+
+/// `reaches_all` says whether every node that may hold the group has responded.
+group_presence presence_of(const std::vector<seen_replica>& replicas, bool reaches_all);
 
 struct backup_source {
   std::size_t replica = 0;  ///< its position
   std::string warning{};    ///< empty if it has every acknowledged write
-  backup_advice advice = backup_advice::none;
 };
 
 /// The best of a group's `replicas`, of which there is at least one.

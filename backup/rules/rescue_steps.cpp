@@ -10,8 +10,6 @@
 namespace troupe::groups {
 namespace {
 
-/// An attempt also fails when its plan has just become outdated.
-constexpr std::size_t rescue_refusals_max = 5;
 constexpr const char* no_member_text = "no survivor is a member with data";
 
 std::string plain_name(const std::string& group) {
@@ -78,23 +76,22 @@ void add_placement_needs(const rescue_facts& facts, const rescue_decisions& deci
     }
   }
   const bool has_abandoned = !facts.without_survivors.empty() && !decided.recreates;
-  needs.needs_reset = !needs.due.empty() || decided.resumes_placement ||
-                      (decided.adopts && !facts.unknown.empty()) ||
+  needs.needs_reset = !needs.due.empty() || (decided.adopts && !facts.unknown.empty()) ||
                       (decided.recreates && !facts.without_survivors.empty()) ||
                       (!needs.lost.empty() && !has_abandoned);
 }
 
-rescue_action placement_action(const rescue_facts& facts, const rescue_decisions& decided,
-                               const rescue_history& history) {
-  const bool has_abandoned = !facts.without_survivors.empty() && !decided.recreates;
+/// Once every group that has survivors has a quorum.
+rescue_action final_action(const rescue_facts& facts, const rescue_history& history) {
   if (history.has_paused && !history.has_reset) return rescue_action::reset_placement;
-  if (decided.resumes_placement) {
-    if (has_abandoned) return rescue_action::needs_recreate;
-    if (!facts.unknown.empty() && !decided.adopts) return rescue_action::needs_adopt;
-  }
-  if (history.has_paused && !history.has_removed) return rescue_action::remove_nodes;
-  if (has_abandoned) return rescue_action::needs_recreate;
-  return decided.resumes_placement ? rescue_action::resume_placement : rescue_action::done;
+  const bool has_begun = history.has_paused || !history.rescued.empty();
+  if (has_begun && !history.has_removed) return rescue_action::remove_nodes;
+  if (!abandoned_groups(facts, history).empty()) return rescue_action::needs_recreate;
+  // The planner would create other groups under their names.
+  const auto is_settled = [&](const std::string& name) { return history.settled.contains(name); };
+  if (!std::ranges::all_of(facts.unknown, is_settled)) return rescue_action::needs_adopt;
+  return history.has_paused && !history.has_resumed ? rescue_action::resume_placement
+                                                    : rescue_action::done;
 }
 
 }  // namespace
@@ -170,6 +167,23 @@ rescue_needs assess_rescue(const rescue_facts& facts, const rescue_decisions& de
   return needs;
 }
 
+planned_rescue plan_of(const rescue_facts& facts, const rescue_decisions& decided,
+                       const rescue_needs& needs) {
+  planned_rescue plan{needs.due, needs.lost, !needs.due.empty() || needs.needs_reset};
+  (decided.adopts ? plan.adopted : plan.unknown) = facts.unknown;
+  (decided.recreates ? plan.recreated : plan.abandoned) = abandoned_groups(facts, {});
+  return plan;
+}
+
+std::vector<std::string> abandoned_groups(const rescue_facts& facts,
+                                          const rescue_history& history) {
+  std::vector<std::string> all;
+  for (const auto& [group, nodes] : facts.without_survivors) {
+    if (!history.settled.contains(group)) all.push_back(group);
+  }
+  return all;
+}
+
 rescue_step next_rescue_step(const rescue_facts& facts, const rescue_decisions& decided,
                              const rescue_history& history) {
   rescue_step step{rescue_action::wait, assess_rescue(facts, decided, history)};
@@ -180,7 +194,8 @@ rescue_step next_rescue_step(const rescue_facts& facts, const rescue_decisions& 
     step.action = rescue_action::rescue;
   } else if (!needs.obstacle.empty()) {
     step.why = needs.obstacle;
-  } else if (needs.needs_reset && !history.has_paused) {
+  } else if ((needs.needs_reset || (facts.is_placed && !history.rescued.empty())) &&
+             !history.has_paused) {
     step.action = rescue_action::pause_placement;
   } else if (!needs.due.empty()) {
     step.action = rescue_action::rescue;
@@ -189,7 +204,7 @@ rescue_step next_rescue_step(const rescue_facts& facts, const rescue_decisions& 
     step.why = group + ": " + trouble;
     if (history.has_timed_out) step.action = rescue_action::fail;
   } else {
-    step.action = facts.is_placed ? placement_action(facts, decided, history) : rescue_action::done;
+    step.action = final_action(facts, history);
   }
   return step;
 }

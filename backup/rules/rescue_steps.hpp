@@ -1,6 +1,5 @@
-// rescue_steps: derives the next step of a rescue from what the survivors report. Pure: troupectl
-// fills the inputs from HTTP routes, and a node from its peers. The caller takes the step, notes it
-// in the history, and surveys again. See docs/internals/backup.md.
+// rescue_steps: derives the next step of a rescue from what the survivors report. Pure: the
+// caller takes the step, notes it in the history, and surveys again. See docs/internals/backup.md.
 #pragma once
 
 #include <cstdint>
@@ -17,6 +16,9 @@
 namespace troupe::groups {
 
 using node_set = std::set<raft::node_id>;
+
+/// Of one group. An attempt also fails when its plan has just become outdated.
+inline constexpr std::size_t rescue_refusals_max = 5;
 
 /// It matters only if another survivor runs the group. On the wire: do not change.
 inline constexpr std::string_view unregistered_trouble =
@@ -38,6 +40,7 @@ struct rescue_facts {
 
   // With placement.
   bool is_placed = false;
+  bool is_paused = false;
   node_set given_up{};                                  ///< by a rescue that has not finished
   std::vector<std::string> unknown{};                   ///< to the directory
   std::map<std::string, node_set> without_survivors{};  ///< with their nodes
@@ -50,8 +53,6 @@ struct rescue_decisions {
   std::optional<node_set> lost{};
   bool adopts = false;
   bool recreates = false;
-  /// Resume placement at the end, and so stop while there are unknown groups.
-  bool resumes_placement = false;
 };
 
 struct due_rescue {
@@ -68,6 +69,8 @@ struct rescue_history {
   bool has_paused = false;
   bool has_reset = false;
   bool has_removed = false;
+  bool has_resumed = false;
+  std::set<std::string> settled{};  ///< the groups that the reset has adopted or recreated
 
   /// After an attempt to rescue `due`; `refused` has the errors by group.
   void note(const std::vector<due_rescue>& due, const std::map<std::string, std::string>& refused);
@@ -87,16 +90,36 @@ struct rescue_needs {
 rescue_needs assess_rescue(const rescue_facts& facts, const rescue_decisions& decided,
                            const rescue_history& history);
 
+/// What an operator confirms.
+struct planned_rescue {
+  std::vector<due_rescue> due{};
+  node_set lost{};
+  bool has_work = false;
+  // Groups that the directory does not know.
+  std::vector<std::string> adopted{};
+  std::vector<std::string> unknown{};
+  // Groups without survivors.
+  std::vector<std::string> recreated{};
+  std::vector<std::string> abandoned{};
+};
+
+planned_rescue plan_of(const rescue_facts& facts, const rescue_decisions& decided,
+                       const rescue_needs& needs);
+
+/// Those without survivors that this run has not recreated.
+std::vector<std::string> abandoned_groups(const rescue_facts& facts, const rescue_history& history);
+
 enum class rescue_action : std::uint8_t {
   wait,
   rescue,
   pause_placement,
   reset_placement,
   remove_nodes,
+  resume_placement,
+  // After the next three, placement stays paused.
   needs_recreate,  ///< the caller must give that option, for the shards without survivors
   needs_adopt,     ///< likewise, for the unknown groups
-  fail,            ///< some groups of kinds are not rescued; placement stays paused
-  resume_placement,
+  fail,            ///< some groups of kinds are not rescued
   done,
 };
 

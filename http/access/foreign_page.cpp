@@ -23,13 +23,9 @@ constexpr active_read active_reads[] = {
     // These subscribe an address to UDP pushes.
     {"/nacos/", "/instance/list", "udpPort"},
     {"/nacos/", "/instance/list", "port"},
-    // These advance an export.
-    {"/admin/v1/copies/", ""},
-    {"/admin/v1/views/", ""},
     // These read a whole state, or query every node.
     {"/admin/", "/content"},
     {"/admin/", "/rescue"},
-    {"/admin/", "/survivors"},
     {"/admin/", "/plan"},
     {"/admin/", "/drain"},
     {"/admin/", "/can-stop"},

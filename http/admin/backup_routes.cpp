@@ -1,6 +1,6 @@
 #include "http/admin/backup_routes.hpp"
 
-#include "backup/backup_exports.hpp"
+#include "backup/backup_saver.hpp"
 #include "backup/backup_services.hpp"
 #include "backup/rules/saved_layouts.hpp"
 #include "durable/trace_link.hpp"
@@ -9,7 +9,7 @@
 #include "http/admin/kind_routes.hpp"
 #include "http/admin/rescue_routes.hpp"
 #include "http/admin/resharding_routes.hpp"
-#include "http/admin/view_routes.hpp"
+#include "http/admin/streaming_route.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"
 #include "http/wire/long_answer.hpp"
@@ -19,7 +19,6 @@ namespace troupe::http {
 
 namespace {
 
-using groups::backup_exports;
 using groups::restore_plan;
 using groups::restore_progress;
 using groups::wanted_restore;
@@ -33,14 +32,28 @@ std::optional<std::uint64_t> number_in(const exchange_ptr& call, std::string_vie
   return text ? parse_number(*text, 0, UINT64_MAX) : std::nullopt;
 }
 
-void send_part(const exchange_ptr& call, backup_exports& copies, const std::string& name) {
-  const auto number = number_in(call, "part");
-  if (!number) {
-    return call->respond(invalid_argument("part: missing or not a number"));
+error stream_backup(node& on, durable::app_views& views, std::string_view body,
+                    const message_sender& send) {
+  auto order = groups::decode_order(body.empty() ? "{}" : body);
+  if (order) return groups::save_backup(on, views, *std::move(order), send);
+  return {error_code::invalid_argument,
+          R"(body: must be {"groups":["…"],"timeout_ms":30000}, and may have the "head" of a )"
+          R"(backup with the number of its groups that are "saved")",
+          {}};
+}
+
+response list_shard_counts(const durable::app_views& views) {
+  json body{{"apps", json::object()}};
+  for (const auto& app : views.apps()) {
+    if (app.is_kind()) {
+      body["kinds"][app.name] = {{"version", app.version}};
+      body["kinds"][app.name].update(json(groups::describe_layout(app)));
+      continue;
+    }
+    body["apps"][app.name] = app.shard_count;
+    if (app.has_workers) body["worker_apps"].push_back(app.name);
   }
-  auto part = copies.part(name, *number);
-  call->respond(part ? response{200, *std::move(part), "application/octet-stream", {}}
-                     : answer_of(part.error()));
+  return json_answer(body);
 }
 
 json shown(const restore_progress& p) {
@@ -141,35 +154,24 @@ std::function<void()> add_backup_routes(router& routes, const view_ptr& view) {
     return {};
   }
   const auto work = std::make_shared<actors::blocking_work>(2, 64);
-  add_rescue_routes(routes, running, services->rescuer, work);
-  add_view_routes(routes, services->views, work);
+  // Each of these keeps its thread until it ends, and a backup must not hold up a rescue.
+  const auto saving = std::make_shared<actors::blocking_work>(4, 8);
+  const auto rescuing = std::make_shared<actors::blocking_work>(1, 2);
+  add_rescue_routes(routes, running, services->rescuer, work, rescuing);
   const auto stop_erasure = add_erasure_routes(routes, running);
   add_control_routes(routes, running);
   add_kind_routes(routes, running);
-  const auto copies = std::make_shared<backup_exports>(running);
+  const auto views = services->views;
   const auto restorer = services->restorer;
   // After the restorer, so that a resharding finds a restore that this node resumes.
   const auto stop_resharding = add_resharding_routes(routes, running, work);
-  routes.add("POST", "/admin/v1/groups/{group}/copies",
-             aside([copies](const exchange_ptr& call, const std::string& group) {
-               // A backup with such a copy could not be restored.
-               if (codec::app_of_shard(group) != group) {
-                 return call->respond(answer_of(
-                     {error_code::refused,
-                      group + " cannot be saved by itself: use the troupectl of this release",
-                      {}}));
-               }
-               const auto name = copies->offer(group);
-               call->respond(name ? json_answer({{"copy", *name}}) : answer_of(name.error()));
+  routes.add("POST", "/admin/v1/backup",
+             streaming_route(saving, [running, views](const auto& body, const auto& send) {
+               return stream_backup(*running, *views, body, send);
              }));
-  routes.add("GET", "/admin/v1/copies/{copy}", aside([copies](const auto& call, const auto& name) {
-               send_part(call, *copies, name);
-             }));
-  routes.add("DELETE", "/admin/v1/copies/{copy}",
-             aside([copies](const exchange_ptr& call, const std::string& name) {
-               copies->withdraw(name);
-               call->respond(json_answer({{"withdrawn", true}}));
-             }));
+  routes.add("GET", "/admin/v1/shard-counts", [views](const exchange_ptr& call, const auto&) {
+    call->respond(list_shard_counts(*views));
+  });
   routes.add("POST", "/admin/v1/restore",
              aside([restorer](const auto& call, const auto&) { begin_restore(call, *restorer); }));
   routes.add("GET", "/admin/v1/restore", aside([restorer](const auto& call, const auto&) {
@@ -194,10 +196,11 @@ std::function<void()> add_backup_routes(router& routes, const view_ptr& view) {
     }
     call->respond(json_answer(shown(progress)));
   });
-  return [work, stop_erasure, copies, stop_resharding, running] {
+  return [work, saving, rescuing, stop_erasure, stop_resharding, running] {
+    saving->stop();
+    rescuing->stop();
     work->stop();
     stop_erasure();
-    copies->stop();
     stop_resharding();
     running->inside().end_backups();
   };

@@ -1,11 +1,15 @@
 #include "http/admin/rescue_routes.hpp"
 
 #include <algorithm>
+#include <functional>
+#include <span>
 
-#include "backup/cluster_rescue.hpp"
-#include "backup/rules/backup_contents.hpp"
-#include "cluster/placement/wording.hpp"
+#include "backup/rescue_run.hpp"
+#include "codec/backup_format.hpp"
+#include "codec/checksum.hpp"
+#include "codec/group_name.hpp"
 #include "http/admin/blocking_route.hpp"
+#include "http/admin/streaming_route.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"
 #include "http/wire/text_forms.hpp"
@@ -42,33 +46,6 @@ response rescue_answer(const rescue_result& view) {
   return view ? json_answer(describe_rescue_view(*view)) : answer_of(view.error());
 }
 
-response list_survivors(const groups::cluster_rescue& rescuer, const blocking_request& r) {
-  parameters query;
-  if (!query.add_form(r.query)) return invalid_argument("the query string is malformed");
-  const auto page = rescuer.survivors_after(std::string(query.find("after").value_or("")));
-  auto shown = nlohmann::ordered_json::array();
-  for (const auto& [group, view, trouble] : page) {
-    auto& each = shown.emplace_back(describe_rescue_view(view));
-    each["group"] = group;
-    each["applied"] = view.applied.value();
-    if (!trouble.empty()) each["trouble"] = trouble;
-  }
-  return json_answer({{"groups", std::move(shown)}});
-}
-
-response rescue_batch(groups::cluster_rescue& rescuer, std::string_view body) {
-  const auto read = parse_json(body);
-  const auto plans = read.is_object() ? read.value("plans", nlohmann::json()) : nlohmann::json();
-  const auto is_plan = [](const nlohmann::json& plan) { return plan.is_string() && plan != ""; };
-  if (!plans.is_object() || plans.size() > groups::groups_per_batch ||
-      !std::all_of(plans.begin(), plans.end(), is_plan)) {
-    return invalid_argument(R"(body: must be {"plans":{"GROUP":"…"}}, with at most 256 groups)");
-  }
-  const auto refused = rescuer.rescue_groups(plans.get<groups::text_by_group>());
-  return refused ? json_answer({{"committed", true}, {"refused", *refused}})
-                 : answer_of(refused.error());
-}
-
 /// Empty if the body names no plan.
 std::string rescue_plan_in(std::string_view body) {
   const auto read = parse_json(body);
@@ -76,52 +53,145 @@ std::string rescue_plan_in(std::string_view body) {
   return fits ? read["plan"].get<std::string>() : std::string{};
 }
 
-response survey_answer(groups::cluster_rescue& rescuer) {
-  const auto survey = rescuer.survey();
-  if (!survey) return answer_of(survey.error());
-  const auto nodes_by_name = [](const auto& all) {
-    auto shown = nlohmann::json::object();
-    for (const auto& [name, group] : all) shown[name] = groups::json_of(group.nodes);
-    return shown;
-  };
-  auto without_survivors = nlohmann::json::object();
-  for (const auto& [name, nodes] : survey->remains.without_survivors) {
-    without_survivors[name] = groups::json_of(nodes);
+// ---- the whole cluster -------------------------------------------------------------------------
+
+/// Without placement, the directory is shown only if it is all that needs a rescue.
+nlohmann::json describe_rescues(std::vector<groups::due_rescue> rescues, bool is_placed) {
+  const auto is_other = [](const auto& each) { return each.group != codec::directory_group_name; };
+  const auto others = std::ranges::stable_partition(rescues, std::not_fn(is_other));
+  auto shown = nlohmann::json::array();
+  for (const auto& [group, best] :
+       is_placed || others.empty() ? std::span(rescues) : std::span(others)) {
+    shown.push_back({{"group", codec::split_exact_name(group).name},
+                     {"members", groups::json_of(best.reached)},
+                     {"lost", groups::json_of(best.lost)},
+                     {"node", best.self.value()},
+                     {"last_index", best.last_index.value()}});
   }
-  return json_answer({{"placement", name_of(survey->mode)},
-                      {"reached", groups::json_of(survey->reached)},
-                      {"given_up", groups::json_of(survey->given_up)},
-                      {"groups", nodes_by_name(survey->remains.known)},
-                      {"unknown", nodes_by_name(survey->remains.unknown)},
-                      {"without_survivors", without_survivors}});
+  return shown;
 }
 
-response take_rescue_step(groups::cluster_rescue& rescuer, const std::string& step,
-                          std::string_view body) {
-  groups::rescue_choices chosen;
-  try {
-    const auto read = parse_json(body);
-    chosen = {groups::nodes_in(read.at("lost")), read.value("adopt", std::vector<std::string>{}),
-              read.value("recreate", std::vector<std::string>{})};
-  } catch (const nlohmann::json::exception&) {
-    return invalid_argument(R"(body: must be {"lost":[2,3],"adopt":["…"],"recreate":["…"]})");
+std::string rescue_text(const nlohmann::json& fields) {
+  return fields.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+nlohmann::json describe_outcomes(const groups::job_report& outcomes) {
+  using enum groups::job_outcome;
+  nlohmann::json shown{{"summary", outcomes.summary("rescued")},
+                       {"failed", outcomes.groups(failed)},
+                       {"failures", outcomes.lines(failed)},
+                       {"warnings", outcomes.lines(warned)}};
+  for (const auto each : {done, warned, removed, failed}) {
+    shown["outcomes"][std::string(name_of(each))] = outcomes.count(each);
   }
-  if (step == "remove") {
-    const auto left = rescuer.remove(chosen.lost);
-    return left ? json_answer({{"in_use", groups::json_of(*left)}}) : answer_of(left.error());
+  return shown;
+}
+
+/// Its `plan` changes with everything that the rescue would do.
+raft::expected<nlohmann::json, error> describe_rescue_plan(groups::rescue_run& run,
+                                                           bool has_options) {
+  const auto plan = run.plan();
+  const auto& facts = run.facts();
+  if (has_options && !facts.surveyed.empty() && !facts.is_placed) {
+    return raft::unexpected(
+        error{error_code::refused,
+              "--adopt and --recreate-empty apply only when placement is enabled",
+              {}});
   }
-  if (step != "pause" && step != "reset") {
-    return invalid_argument("step: must be pause, reset or remove");
+  if (!plan) return raft::unexpected(plan.error());
+  nlohmann::json shown{{"groups", describe_rescues(plan->due, facts.is_placed)},
+                       {"lost", groups::json_of({plan->lost.begin(), plan->lost.end()})},
+                       {"needed", plan->has_work},
+                       {"placed", facts.is_placed},
+                       {"adopted", plan->adopted},
+                       {"unknown", plan->unknown},
+                       {"recreated", plan->recreated},
+                       {"abandoned", plan->abandoned}};
+  shown["plan"] = std::to_string(codec::checksum64(rescue_text(shown)));
+  shown["paused"] = facts.is_paused;
+  shown.update(describe_outcomes(run.outcomes()));
+  return shown;
+}
+
+response show_rescue_plan(node& on, groups::cluster_rescue& rescuer, const blocking_request& r) {
+  parameters query;
+  if (!query.add_form(r.query)) return invalid_argument("the query string is malformed");
+  const bool adopts = query.find("adopt") == "true";
+  const bool recreates = query.find("recreate") == "true";
+  groups::rescue_run run(on, rescuer, {.adopts = adopts, .recreates = recreates});
+  const auto shown = describe_rescue_plan(run, adopts || recreates);
+  if (!shown) return answer_of(shown.error());
+  return {200, rescue_text(*shown), std::string(json_type), {}};
+}
+
+nlohmann::json describe_rescue_result(const groups::rescue_run& run, groups::rescue_action last) {
+  const auto& facts = run.facts();
+  std::vector<groups::due_rescue> rescued;
+  bool has_kinds = false;
+  for (const auto& [group, view] : run.history().rescued) {
+    rescued.push_back({group, view});
+    has_kinds = has_kinds || facts.kinds.contains(std::string(codec::app_of_shard(group)));
   }
-  const auto why = step == "pause" ? rescuer.give_up(chosen.lost) : rescuer.reset_placement(chosen);
-  return why.code == error_code::ok ? json_answer({{"committed", true}}) : answer_of(why);
+  auto shown = describe_outcomes(run.outcomes());
+  shown.update({{"groups", describe_rescues(std::move(rescued), facts.is_placed)},
+                {"has_kinds", has_kinds},
+                {"abandoned", abandoned_groups(facts, run.history())},
+                {"paused", facts.is_placed && last != groups::rescue_action::done}});
+  return shown;
+}
+
+struct confirmed_rescue {
+  std::string plan;
+  groups::rescue_decisions decided;
+  std::chrono::milliseconds timeout;
+};
+
+std::optional<confirmed_rescue> confirmed_in(std::string_view body) try {
+  const auto read = parse_json(body);
+  const std::chrono::milliseconds timeout(read.value("timeout_ms", std::int64_t{60'000}));
+  if (timeout.count() < 0) return std::nullopt;
+  return confirmed_rescue{
+      read.at("plan").get<std::string>(),
+      {.adopts = read.value("adopt", false), .recreates = read.value("recreate", false)},
+      std::min<std::chrono::milliseconds>(timeout, groups::job_timeout_max)};
+} catch (const nlohmann::json::exception&) {
+  return std::nullopt;
+}
+
+/// Changes nothing before its first message `progress`.
+error carry_out_plan(node& on, groups::cluster_rescue& rescuer, std::string_view body,
+                     const message_sender& send) {
+  const auto confirmed = confirmed_in(body);
+  if (!confirmed) {
+    return {error_code::invalid_argument,
+            R"(body: must be {"plan":"…","adopt":false,"recreate":false,"timeout_ms":60000})",
+            {}};
+  }
+  groups::rescue_run run(on, rescuer, confirmed->decided);
+  const auto now =
+      describe_rescue_plan(run, confirmed->decided.adopts || confirmed->decided.recreates);
+  if (!now || now->at("plan") != confirmed->plan) {
+    return {error_code::refused,
+            "the cluster changed after the plan was made" +
+                (now ? std::string() : " (" + now.error().message + ")"),
+            {}};
+  }
+  const auto last = run.carry_out(confirmed->timeout, [&] {
+    auto why = send(groups::job_message::progress,
+                    rescue_text({{"rescued", run.history().rescued.size()}}));
+    // Once the lost nodes are removed, a repetition would find no reason to resume placement.
+    return run.history().has_removed && !run.history().has_resumed ? error{} : why;
+  });
+  if (!last) return last.error();
+  return send(groups::job_message::end, rescue_text(describe_rescue_result(run, *last)));
 }
 
 }  // namespace
 
 void add_rescue_routes(router& routes, const std::shared_ptr<node>& running,
                        const std::shared_ptr<groups::cluster_rescue>& rescuer,
-                       const std::shared_ptr<actors::blocking_work>& work) {
+                       const std::shared_ptr<actors::blocking_work>& work,
+                       const std::shared_ptr<actors::blocking_work>& rescuing) {
   constexpr const char* path = "/admin/v1/groups/{group}/rescue";
   routes.add("GET", path, [running](const exchange_ptr& call, const std::string& group) {
     rescue(*running, group, {},
@@ -134,18 +204,13 @@ void add_rescue_routes(router& routes, const std::shared_ptr<node>& running,
                }
                return rescue_answer(rescuer->rescue_group(r.captured, plan));
              }));
-  routes.add("GET", "/admin/v1/rescue", blocking_route(work, [rescuer](const blocking_request&) {
-               return survey_answer(*rescuer);
+  routes.add("GET", "/admin/v1/rescue/plan",
+             blocking_route(work, [running, rescuer](const blocking_request& r) {
+               return show_rescue_plan(*running, *rescuer, r);
              }));
-  routes.add("GET", "/admin/v1/survivors", blocking_route(work, [rescuer](const auto& r) {
-               return list_survivors(*rescuer, r);
-             }));
-  routes.add("POST", "/admin/v1/survivors", blocking_route(work, [rescuer](const auto& r) {
-               return rescue_batch(*rescuer, r.body);
-             }));
-  routes.add("POST", "/admin/v1/rescue/{step}",
-             blocking_route(work, [rescuer](const blocking_request& r) {
-               return take_rescue_step(*rescuer, r.captured, r.body);
+  routes.add("POST", "/admin/v1/rescue",
+             streaming_route(rescuing, [running, rescuer](const auto& body, const auto& send) {
+               return carry_out_plan(*running, *rescuer, body, send);
              }));
 }
 

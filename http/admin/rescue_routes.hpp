@@ -1,5 +1,5 @@
-// rescue_routes: shows what is left of a group that has lost its quorum, and restarts it from that.
-// Acts on this node only. docs/how-to/recover.md.
+// rescue_routes: the plan of a cluster's rescue and its execution, and the rescue of one replica.
+// docs/specification/administration.md.
 #pragma once
 
 #include <memory>
@@ -14,8 +14,10 @@ class cluster_rescue;
 
 namespace troupe::http {
 
+/// Rescues run on `rescuing`, and all else that blocks on `work`.
 void add_rescue_routes(router& routes, const std::shared_ptr<node>& running,
                        const std::shared_ptr<groups::cluster_rescue>& rescuer,
-                       const std::shared_ptr<actors::blocking_work>& work);
+                       const std::shared_ptr<actors::blocking_work>& work,
+                       const std::shared_ptr<actors::blocking_work>& rescuing);
 
 }  // namespace troupe::http

@@ -44,7 +44,7 @@ class running_call : public std::enable_shared_from_this<running_call> {
         call_(std::move(call)),
         head_(request_head_of(call_)),
         done_(std::move(done)) {
-    parser_.body_limit(call_.answer_bytes_max);
+    parser_.body_limit(call_.on_body ? UINT64_MAX : call_.answer_bytes_max);
   }
 
   void start(actors::name_lookup& names) {
@@ -121,12 +121,20 @@ class running_call : public std::enable_shared_from_this<running_call> {
       buffer_.consume(parser_.put(buffer_.data(), failed));
     }
     if (failed && failed != boost::beast::http::error::need_more) return finish(failed);
+    auto& answer = parser_.get();
+    if (call_.on_body && answer.result_int() == 200 && !answer.body().empty()) {
+      if (!call_.on_body(answer.body())) return finish(boost::asio::error::operation_aborted);
+      answer.body().clear();
+      expires_after(call_.transfer_timeout);
+    }
+    if (answer.body().size() > call_.answer_bytes_max) {
+      return finish(boost::beast::http::error::body_limit);
+    }
     // The parser does not limit an unfinished chunk header or trailer.
     if (!parser_.is_done() && buffer_.size() > piece_bytes) {
       return finish(boost::beast::http::error::header_limit);
     }
     if (!parser_.is_done()) return read();
-    auto& answer = parser_.get();
     outcome_.status = answer.result_int();
     for (const auto& h : answer) outcome_.headers.emplace_back(h.name_string(), h.value());
     outcome_.body = std::move(answer.body());

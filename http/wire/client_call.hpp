@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -26,6 +27,9 @@ struct client_call {
   std::chrono::milliseconds connect_timeout{0};   ///< for DNS; again for connect and TLS
   std::chrono::milliseconds transfer_timeout{0};  ///< for the request; again for the response
   std::chrono::steady_clock::time_point deadline = std::chrono::steady_clock::time_point::max();
+  /// If set, it gets the body of a response with status 200 piece by piece, without a limit, and
+  /// `transfer_timeout` counts from the last piece. False ends the call with operation_aborted.
+  std::function<bool(std::string_view)> on_body{};
 };
 
 struct call_outcome {

@@ -15,11 +15,9 @@ namespace {
 
 bool is_operators_change(std::string_view path) {
   if (!path.starts_with("/admin/v1/")) return false;
-  // Checks, a processor's own commands, and the many requests of a backup or its upload.
-  constexpr std::array endings{"/members/check", "/command",  "/copies",
-                               "/views",         "/contents", "/restore/backup"};
-  return !path.starts_with("/admin/v1/copies/") && !path.starts_with("/admin/v1/views/") &&
-         std::ranges::none_of(endings, [path](const char* end) { return path.ends_with(end); });
+  // Checks, a processor's own commands, a backup, and the many requests of a restore.
+  constexpr std::array endings{"/members/check", "/command", "/contents", "/backup"};
+  return std::ranges::none_of(endings, [path](const char* end) { return path.ends_with(end); });
 }
 
 bool is_group_of_kind(std::string_view path) {

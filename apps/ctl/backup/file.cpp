@@ -84,24 +84,22 @@ outcome backup_file::open() {
   return ::ftruncate(file_.number(), 0) == 0 ? outcome() : file_fails(name_, "cannot be written");
 }
 
-outcome backup_file::write(std::string_view bytes) {
-  bytes_ += bytes.size();
+std::string backup_file::write(std::string_view bytes) {
   while (!bytes.empty()) {
     const auto written =
         ::write(is_output() ? STDOUT_FILENO : file_.number(), bytes.data(), bytes.size());
-    has_failed_ = written < 0 && errno != EINTR;
-    if (has_failed_) return file_fails(name_, "cannot be written");
+    if (written < 0 && errno != EINTR) {
+      return outcome(file_fails(name_, "cannot be written")).error().message;
+    }
     bytes.remove_prefix(written < 0 ? 0 : static_cast<std::size_t>(written));
   }
   return {};
 }
 
 bool backup_file::cut_to(std::uint64_t bytes) {
-  if (has_failed_ || bytes == bytes_) return !has_failed_;
   const auto end = static_cast<off_t>(bytes);
-  if (is_output() || ::ftruncate(file_.number(), end) != 0) return false;
-  bytes_ = bytes;
-  return ::lseek(file_.number(), end, SEEK_SET) == end;
+  return !is_output() && ::ftruncate(file_.number(), end) == 0 &&
+         ::lseek(file_.number(), end, SEEK_SET) == end;
 }
 
 outcome backup_file::keep(bool is_complete) {

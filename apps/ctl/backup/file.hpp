@@ -31,32 +31,28 @@ class locked_path {
 };
 
 /// A file that appears under its name when it is finished, or the standard output ("-").
-class backup_file {
+class backup_file final : public groups::backup_output {
  public:
   explicit backup_file(std::string name);
-  ~backup_file();
+  ~backup_file() override;
   backup_file(const backup_file&) = delete;
   backup_file& operator=(const backup_file&) = delete;
 
   outcome open();
-  outcome write(std::string_view bytes);
-  /// Drops all but the first `bytes`. False for the standard output, and after a failed write.
-  [[nodiscard]] bool cut_to(std::uint64_t bytes);
+  std::string write(std::string_view bytes) override;
+  bool cut_to(std::uint64_t bytes) override;
   /// Reads the file back, and makes it and its name durable. Unless it is complete, that name gets
   /// incomplete_ending.
   outcome keep(bool is_complete);
 
   [[nodiscard]] const std::string& name() const { return name_; }
   [[nodiscard]] bool is_output() const { return name_ == "-"; }
-  [[nodiscard]] std::uint64_t bytes() const { return bytes_; }
 
  private:
   std::string name_;
   std::string temporary_;
   locked_path file_;
   bool is_unfinished_ = false;
-  bool has_failed_ = false;
-  std::uint64_t bytes_ = 0;
 };
 
 codec::backup_reader read_backup(const std::string& path);

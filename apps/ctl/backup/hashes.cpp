@@ -78,6 +78,20 @@ std::chrono::milliseconds time_to_hash(const session& s, std::uint64_t backup_by
          s.client.timeout();
 }
 
+/// Index, term and hash of the group.
+raft::expected<nlohmann::json, failure> content_at(const session& s, const std::string& endpoint,
+                                                   const std::string& group,
+                                                   std::uint64_t backup_bytes) {
+  const http_request request{"GET", group_target(group) + "/content", {}, {}};
+  const auto answer = s.client.ask(endpoint, request, time_to_hash(s, backup_bytes));
+  if (!answer) return raft::unexpected(answer.error());
+  auto body = read_json<nlohmann::json>(answer->body).value;
+  if (answer->status != 200 || !body.contains("hash")) {
+    return raft::unexpected(failure_of(request, *answer));
+  }
+  return body;
+}
+
 class hash_comparison {
  public:
   hash_comparison(const session& s, const completed_restore& restore)
@@ -285,19 +299,6 @@ class hash_comparison {
 };
 
 }  // namespace
-
-raft::expected<nlohmann::json, failure> content_at(const session& s, const std::string& endpoint,
-                                                   const std::string& group,
-                                                   std::uint64_t backup_bytes) {
-  const http_request request{"GET", group_target(group) + "/content", {}, {}};
-  const auto answer = s.client.ask(endpoint, request, time_to_hash(s, backup_bytes));
-  if (!answer) return raft::unexpected(answer.error());
-  auto body = read_json<nlohmann::json>(answer->body).value;
-  if (answer->status != 200 || !body.contains("hash")) {
-    return raft::unexpected(failure_of(request, *answer));
-  }
-  return body;
-}
 
 bool has_shard_of(const std::vector<saved_group>& groups, std::string_view group) {
   return std::ranges::any_of(groups, [&](const auto& each) {

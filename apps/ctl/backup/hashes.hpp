@@ -14,12 +14,6 @@
 
 namespace troupe::apps {
 
-/// Index, term and hash of the group. The node reads the whole group, possibly after another one,
-/// so the timeout grows with the size of the backup.
-raft::expected<nlohmann::json, failure> content_at(const session& s, const std::string& endpoint,
-                                                   const std::string& group,
-                                                   std::uint64_t backup_bytes);
-
 struct completed_restore {
   std::string backup;    ///< the backup's ID
   std::string endpoint;  ///< of the node that ran the restore

@@ -2,9 +2,18 @@
 
 #include <algorithm>
 
-#include "apps/ctl/backup/replicas.hpp"
-
 namespace troupe::apps {
+namespace {
+
+/// Whether a problem may make the replica's state wrong, or keep it behind.
+bool is_impaired(const nlohmann::json& replica) {
+  return std::ranges::any_of(problems_in(replica), [](const auto& problem) {
+    return problem.kind != "replies_differ" && problem.kind != "faulty_query" &&
+           problem.kind != "data_differs";
+  });
+}
+
+}  // namespace
 
 /// The leader of the highest term has every acknowledged write (Raft §5.4), but may not know yet
 /// that it is committed. So the target is its last index, or a later leader's if that is lower.

@@ -1,12 +1,11 @@
-// saving: writes the groups of a running cluster to one file, each as of one index. Independent of
-// schedules and retention.
+// saving: has a node send a backup, continues on another if that one fails, and writes the file.
+// Independent of schedules and retention.
 #pragma once
 
 #include <string>
 #include <string_view>
 #include <vector>
 
-#include "apps/ctl/backup/planning.hpp"
 #include "apps/ctl/backup_report.hpp"
 
 namespace troupe::apps {
@@ -15,12 +14,14 @@ constexpr std::string_view incomplete_code = "incomplete_backup";
 
 struct wanted_backup {
   std::string file;
-  backup_plan plan;
-  /// An earlier backup of the same groups, or empty. Unchanged groups are copied from it.
+  std::vector<std::string> groups;  ///< empty: all
+  std::uint64_t made_ms = 0;        ///< since 1970
+  /// An earlier backup, or empty. Unchanged groups are copied from it.
   std::string earlier{};
 };
 
 struct saved_backup {
+  codec::backup_head head;
   std::vector<saved_group> groups;
   /// The command's result: a failure with incomplete_code if the file may be missing writes.
   outcome completeness{};

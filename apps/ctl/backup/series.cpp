@@ -13,6 +13,7 @@
 #include <iterator>
 #include <set>
 
+#include "actors/system_clock.hpp"
 #include "apps/ctl/backup/retention.hpp"
 #include "apps/ctl/backup/saving.hpp"
 #include "backup/rules/backup_contents.hpp"
@@ -46,6 +47,13 @@ void write_full_list(const std::filesystem::path& directory, const std::set<std:
   std::ofstream out(path);
   for (const auto& name : names) out << name << '\n';
   if (!out.flush()) print_warning(path.string() + " cannot be written");
+}
+
+bool has_selection(const std::string& path, const std::vector<std::string>& selection) {
+  const auto head = read_backup(path).begin();
+  return head && std::ranges::all_of(selection, [&](const auto& name) {
+           return std::ranges::count(head->groups, name, codec::app_of_shard) > 0;
+         });
 }
 
 bool is_incomplete(const std::string& path) {
@@ -117,21 +125,25 @@ outcome backup_series::open() {
 }
 
 outcome backup_series::add(session& s, const std::vector<std::string>& groups) {
-  const auto plan = plan_backup(s, groups);
-  if (!plan) return raft::unexpected(plan.error());
-  const auto& head = plan->head;
   auto old = all_files();
   if (!old) return raft::unexpected(old.error());
-  const auto name = name_in_series(old->empty() ? 1 : old->front().first + 1, head.made_ms);
+  const auto made_ms = system_now_ms();
+  const auto name = name_in_series(old->empty() ? 1 : old->front().first + 1, made_ms);
   const auto listed = groups.empty() ? read_full_list(directory_) : std::set<std::string>();
+  const auto earlier = std::ranges::find_if(*old, [&](const auto& file) {
+    return groups.empty() ? listed.contains(std::filesystem::path(file.second).filename().string())
+                          : has_selection(file.second, groups);
+  });
+  const auto saved = save_backup(
+      s, {directory_ / name, groups, made_ms, earlier == old->end() ? "" : earlier->second});
+  if (!saved) return raft::unexpected(saved.error());
+  const auto& head = saved->head;
   std::set<std::string> in_series;
-  std::string earlier;
   std::erase_if(*old, [&](const auto& file) {
     const auto its = read_backup(file.second).begin();
     if (!its || its->cluster != head.cluster) return true;
     const auto its_name = std::filesystem::path(file.second).filename().string();
     const bool has_same_groups = lasting_names(*its) == lasting_names(head);
-    if (has_same_groups && earlier.empty()) earlier = file.second;
     if (!has_same_groups && !listed.contains(its_name)) return true;
     in_series.insert(its_name);
     if (covers(lasting_names(head), lasting_names(*its))) return false;
@@ -140,8 +152,6 @@ outcome backup_series::add(session& s, const std::vector<std::string>& groups) {
                   "yourself if you have removed or resharded an app");
     return true;
   });
-  const auto saved = save_backup(s, {.file = directory_ / name, .plan = *plan, .earlier = earlier});
-  if (!saved) return raft::unexpected(saved.error());
   in_series.insert(saved->completeness ? name : name + std::string(groups::incomplete_ending));
   if (groups.empty()) write_full_list(directory_, in_series);
   if (!saved->completeness) {

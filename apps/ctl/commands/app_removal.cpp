@@ -1,7 +1,7 @@
 // troupectl app remove: deletes an app with all its data.
 #include <iostream>
 
-#include "apps/ctl/backup/app_view.hpp"
+#include "apps/ctl/backup/app_lists.hpp"
 #include "apps/ctl/terminal.hpp"
 #include "http/wire/text_forms.hpp"
 

@@ -4,6 +4,7 @@
 #include <iostream>
 #include <thread>
 
+#include "actors/system_clock.hpp"
 #include "apps/ctl/backup/saving.hpp"
 #include "apps/ctl/backup/series.hpp"
 #include "apps/ctl/discovery.hpp"
@@ -31,9 +32,7 @@ parsed<std::uint64_t> backup_seconds(const std::string& every) {
 }
 
 outcome back_up_to_file(session& s, const backup_arguments& given) {
-  const auto plan = plan_backup(s, given.groups);
-  if (!plan) return raft::unexpected(plan.error());
-  const auto saved = save_backup(s, {given.path, *plan});
+  const auto saved = save_backup(s, {given.path, given.groups, system_now_ms()});
   if (!saved) return raft::unexpected(saved.error());
   return saved->completeness;
 }

@@ -4,7 +4,7 @@
 #include <map>
 
 #include "apps/ctl/actor_requests.hpp"
-#include "apps/ctl/backup/app_view.hpp"
+#include "apps/ctl/backup/app_lists.hpp"
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/group_problems.hpp"
 #include "apps/ctl/placement/placed_groups.hpp"

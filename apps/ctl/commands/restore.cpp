@@ -13,10 +13,11 @@
 #include <set>
 #include <thread>
 
-#include "apps/ctl/backup/app_view.hpp"
+#include "apps/ctl/backup/app_lists.hpp"
 #include "apps/ctl/backup/file.hpp"
 #include "apps/ctl/backup/hashes.hpp"
 #include "apps/ctl/terminal.hpp"
+#include "backup/rules/backup_contents.hpp"
 #include "backup/rules/renamed_backup.hpp"
 #include "backup/rules/saved_layouts.hpp"
 #include "codec/bounded_json.hpp"
@@ -89,7 +90,9 @@ class restore_run {
       return backup_fails(exit_refused, given_.file + ": " + head.error());
     }
     head_ = *head;
-    if (auto whole = check_whole_apps(given_.groups, head_.apps); !whole) return whole;
+    if (auto why = groups::check_whole_apps(given_.groups, head_.apps); !why.empty()) {
+      return backup_fails(exit_refused, std::move(why));
+    }
     if (auto known = take_password(); !known) return known;
     auto state = begin(*head);
     if (!state) {
