@@ -53,8 +53,8 @@ class request_gate {
 
   /// Whether the gate may complete this command later than the entry that holds it is applied.
   [[nodiscard]] virtual bool may_hold_reply(const raft::bytes& /*command*/) const { return false; }
-  /// The leader is about to append such a command. Returns the completion to call instead of
-  /// `done`, which the gate must call by the deadline.
+  /// The leader has appended such a command, which is not committed yet. Returns the completion to
+  /// call instead of `done`, which the gate must call by the deadline.
   [[nodiscard]] virtual completion hold_reply(std::chrono::steady_clock::time_point /*deadline*/,
                                               completion done) {
     return done;

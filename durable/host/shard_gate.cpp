@@ -282,8 +282,12 @@ leader_services shard_gate::services_for_leader() {
       node.propose(codec::shard_group_name(app->name, *request.to_shard, app->shard_count),
                    std::move(bytes), {delivery_timeout, {}}, std::move(done));
     } else if (const auto backend = node.backend_for(done)) {
-      // Not forwarded: the next leader has its own driver.
-      backend->propose(group, std::move(bytes), {}, false, std::move(done));
+      codec::request command;
+      command.group = group;
+      command.timeout_ms = static_cast<std::uint32_t>(propose_options().timeout.count());
+      command.data = std::move(bytes);
+      // A peer's request is not forwarded: the next leader has its own driver.
+      backend->submit(std::move(command), {groups::request_source::peer}, std::move(done));
     }
   };
   return {app_, std::move(send),

@@ -18,6 +18,10 @@ void send_to_replica(const group_entry& entry, Message m) {
   if (const auto replica = entry.actor()) actors::send(*replica, std::move(m));
 }
 
+void send_unless_empty(const group_entry& entry, request_batch batch) {
+  if (batch.proposals || !batch.queries.empty()) send_to_replica(entry, std::move(batch));
+}
+
 consistency consistency_for(request_type type) {
   return type == request_type::local_query ? consistency::local : consistency::linearizable;
 }
@@ -204,18 +208,20 @@ void routed_request::offer(const group_entry_ptr& to, clock::time_point now,
   const auto offered = std::make_shared<attempt>(std::move(*this));
   const auto& record = offered->record;
   const auto& r = record.request;
+  // Also if it stays empty, so that the next request finds its group there.
+  auto* const batch = together != nullptr ? &together->batch_for(to) : nullptr;
   if (record.facts.type == request_type::command) {
     auto fresh = to->proposals().add({r.data, r.expected_term, record.deadline, offered,
                                       r.kind == codec::request_kind::propose_session, record.came_,
                                       record.trace});
     if (!fresh) return;
-    if (together == nullptr) return send_to_replica(*to, request_batch{std::move(fresh), {}});
-    together->batch_for(to).proposals = std::move(fresh);
+    if (batch == nullptr) return send_to_replica(*to, request_batch{std::move(fresh), {}});
+    batch->proposals = std::move(fresh);
   } else if (is_query(record.facts.type)) {
     query_request asked{r.data,  consistency_for(record.facts.type),     record.deadline,
                         offered, r.kind == codec::request_kind::service, r.after};
-    if (together == nullptr) return send_to_replica(*to, std::move(asked));
-    together->batch_for(to).queries.push_back(std::move(asked));
+    if (batch == nullptr) return send_to_replica(*to, std::move(asked));
+    batch->queries.push_back(std::move(asked));
   } else if (r.kind == codec::request_kind::transfer) {
     const auto peer =
         resolve(*record.node_->facts, *record.node_->groups, r.group, std::string(r.data.view()));
@@ -237,7 +243,7 @@ request_batch& gathered_requests::batch_for(const group_entry_ptr& entry) {
   newest_ = &parts_[entry->id()];
   // The group has got a new replica during this frame, which has its own batch.
   if (newest_->to && newest_->to != entry) {
-    send_to_replica(*newest_->to, std::exchange(newest_->requests, {}));
+    send_unless_empty(*newest_->to, std::exchange(newest_->requests, {}));
   }
   newest_->to = entry;
   return newest_->requests;
@@ -246,7 +252,7 @@ request_batch& gathered_requests::batch_for(const group_entry_ptr& entry) {
 void gathered_requests::hand_over() {
   newest_ = nullptr;
   for (auto& [id, gathered] : std::exchange(parts_, {})) {
-    send_to_replica(*gathered.to, std::move(gathered.requests));
+    send_unless_empty(*gathered.to, std::move(gathered.requests));
   }
 }
 
