@@ -27,6 +27,7 @@ constexpr auto known_messages = std::to_array<known_message>({
     {error_code::overloaded, "the group has its limit ",
      " recent callers; retry later or reuse a client", error_reason::too_many_callers},
     {error_code::refused, "from: the run's journal has been replaced", "", error_reason::conflict},
+    {error_code::refused, "kv: ", "", error_reason::unsupported},
     {error_code::refused, "specified service ", " already exists!", error_reason::exists},
     {error_code::refused, "service ", " not found!", error_reason::not_found},
     {error_code::refused, "Service ", "Please unregister instance first", error_reason::not_empty},

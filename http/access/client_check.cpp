@@ -134,7 +134,7 @@ error check_client_request(
   if (user.size() < client.size()) {
     const auto rest = std::string_view(client).substr(user.size() + 1);
     if (const auto why = why_client_ended(accounts, user, rest); !why.empty()) {
-      return {error_code::refused, std::string(why), {}};
+      return told({403, std::string(why)});
     }
   }
   if (accounts.is_administrator(user)) return {};

@@ -99,7 +99,11 @@ TEST_CASE_METHOD(with_tokens, "a revocation ends native connections and pushes",
   shard_count.kind = codec::request_kind::query_local;
   shard_count.group = groups::shard_count_name("shop");
   const auto request = [&] {
-    return http::check_client_request(*accounts, admitted.message, shard_count, nullptr).code;
+    const auto checked =
+        http::check_client_request(*accounts, admitted.message, shard_count, nullptr);
+    // Otherwise a session would take the denial for the outcome of its command.
+    CHECK((checked.reason == error_reason::access_denied) == (checked.code == error_code::refused));
+    return checked.code;
   };
   const http::read_grant grant(accounts, std::make_shared<http::credential>(*who->by_token(token)));
   CHECK(request() == error_code::ok);
