@@ -8,14 +8,6 @@ using nlohmann::json;
 
 namespace {
 
-json group_of(bool joint, std::initializer_list<std::pair<int, const char*>> roles) {
-  auto members = json::array();
-  for (const auto& [id, role] : roles) {
-    members.push_back({{"id", id}, {"address", "h:" + std::to_string(id)}, {"role", role}});
-  }
-  return {{"joint", joint}, {"committed", true}, {"members", members}};
-}
-
 member_change change(const char* text) {
   const auto parsed = parse_member_change(text);
   REQUIRE(parsed);
@@ -58,69 +50,6 @@ TEST_CASE("the body is the one that docs/reference/http.md describes") {
       {"op":"promote","id":6},{"op":"demote","id":2},{"op":"remove","id":1}],
       "transition":"explicit"})"));
   CHECK(body_of({}, "") == json::parse(R"({"changes":[]})"));
-}
-
-TEST_CASE("what a group has already need not be asked for") {
-  const auto shown = group_of(false, {{1, "voter"}, {4, "learner"}});
-  const auto has = [&shown](const char* text) { return is_done(shown, {change(text)}, ""); };
-  CHECK(has("add:4@h:4"));
-  CHECK_FALSE(has("add:4@h:5"));
-  CHECK_FALSE(has("add-voter:4@h:4"));
-  CHECK(has("add-voter:1@h:1"));
-  CHECK_FALSE(has("add:1@h:1"));
-  CHECK_FALSE(has("add:5@h:5"));
-  CHECK(has("promote:1"));
-  CHECK_FALSE(has("promote:4"));
-  CHECK_FALSE(has("promote:5"));
-  CHECK(has("demote:4"));
-  CHECK_FALSE(has("demote:5"));
-  CHECK(has("remove:5"));
-  CHECK_FALSE(has("remove:1"));
-  CHECK(is_done(shown, {change("promote:1"), change("remove:5")}, ""));
-  CHECK_FALSE(is_done(shown, {change("promote:1"), change("remove:4")}, ""));
-  CHECK(is_done(shown, {}, ""));
-}
-
-TEST_CASE("a configuration that is not committed proves nothing") {
-  auto shown = group_of(false, {{1, "voter"}});
-  shown["committed"] = false;
-  CHECK_FALSE(is_done(shown, {change("promote:1")}, ""));
-  CHECK_FALSE(is_done(shown, {}, ""));
-}
-
-TEST_CASE("a joint configuration is the end only of an explicit change") {
-  const auto shown = group_of(true, {{1, "outgoing"}, {2, "outgoing"}, {4, "voter"}});
-  const member_changes changes = {change("remove:1"), change("demote:2"), change("promote:4")};
-  CHECK(is_done(shown, changes, "explicit"));
-  CHECK_FALSE(is_done(shown, changes, "implicit"));
-  CHECK_FALSE(is_done(shown, {}, ""));
-}
-
-TEST_CASE("only a member that has the newest entry is there") {
-  const auto seen = [](const char* role, std::uint64_t match) {
-    const json leader{{"id", 1}, {"role", "voter"}, {"match", 9}, {"state", "leader"}};
-    const json other{{"id", 2}, {"role", role}, {"match", match}, {"state", "replicate"}};
-    const json shown{
-        {"joint", false}, {"committed", true}, {"members", json::array({leader, other})}};
-    return presence_of(shown, 2, last_of(shown));
-  };
-  CHECK(seen("voter", 9) == presence::voting);
-  CHECK(seen("learner", 9) == presence::receiving);
-  CHECK(seen("voter", 8) == presence::gone);
-  CHECK(seen("learner", 0) == presence::silent);
-  CHECK(seen("outgoing", 9) == presence::none);
-  CHECK(presence_of(group_of(false, {{1, "voter"}}), 2, 1) == presence::none);
-}
-
-TEST_CASE("a promoted learner counts as a voter only once its promotion has committed") {
-  auto shown = group_of(false, {{2, "voter"}});
-  shown["members"][0]["match"] = 9U;
-  CHECK(presence_of(shown, 2, 9) == presence::voting);
-  shown["committed"] = false;
-  CHECK(presence_of(shown, 2, 9) == presence::receiving);
-  shown["committed"] = true;
-  shown["joint"] = true;
-  CHECK(presence_of(shown, 2, 9) == presence::receiving);
 }
 
 TEST_CASE("a change is tried again when it may pass or when its outcome can be looked up") {

@@ -328,8 +328,8 @@ CLUSTER_DEFECTS = {
              "  if (PLANTED || lease_.count() == 0 ||")])],
     "changing_members": [
         Defect("members_not_followed", "a shard's leader does not act on the recorded members", [
-            (RECONCILER, "return state.is_following(group);",
-             "return !PLANTED && state.is_following(group);")])],
+            (RECONCILER, "  return !group.is_converged ||",
+             "  return (!group.is_converged && !(PLANTED && group.is_placed())) ||")])],
 }
 INCIDENT_OF = {defect.name: incident for incident, found in CLUSTER_DEFECTS.items()
                for defect in found}

@@ -1,5 +1,4 @@
 // How the directory starts, and how nodes join and leave it, on real nodes.
-#include "cluster/directory/directory_keeper.hpp"
 #include "cluster/founding/founding_file.hpp"
 #include "node/node_membership.hpp"
 #include "placed_cluster.hpp"
@@ -55,7 +54,8 @@ void await_records(node& on, const placement::node_list& voters, std::size_t gro
            std::ranges::all_of(state->nodes,
                                [](const auto& each) { return each.second.has_registered(); }) &&
            std::ranges::all_of(state->groups, [&](const auto& each) {
-             return each.second.desired == raft::make_configuration(voters);
+             return each.second.desired == raft::make_configuration(voters) &&
+                    !state->is_following(each.second);
            });
   }));
 }
@@ -86,15 +86,6 @@ const groups::peer_table& table_of(node& on) {
 
 placement::node_list voters_on(node& on, const std::string& group) {
   return table_of(on).configuration_of(codec::group_id_of(group)).voters;
-}
-
-/// The directory then keeps its members until a node restarts.
-void stop_keepers(cluster& c) {
-  for (auto& [id, each] : c.nodes()) {
-    each->inside().upkeep->stop();
-    // A keeper's last request may still be on its way, behind its record of the members.
-    each->inside().others->serve("#directory", {});
-  }
 }
 
 void add_shop(node& on) {
@@ -137,73 +128,74 @@ TEST_CASE("the directory keeps its quorum when all nodes are replaced and stoppe
   await_records(c.at(4), ids({3, 4}));
 }
 
-TEST_CASE("a learner is promoted automatically only once it votes in the directory") {
-  cluster c(1);
-  await_records(c.at(1), ids({1}));
-  const auto joins = c.start_another();
-  change(c.at(1), {{change_kind::add_learner, joins, c.members().at(joins)}});
-  stop_keepers(c);
-  change(c.at(1), {{change_kind::add_voter, joins, c.members().at(joins)}});
-  const auto is_promoted = [&] { return voters_on(c.at(1), "counter") == ids({1, 2}); };
-  REQUIRE(eventually([&] {
-    const auto now = std::chrono::steady_clock::now();
-    return is_promoted() || table_of(c.at(1)).voters_after(ids({1}), now) == ids({1, 2});
-  }));
-  write_seven(c.at(1), "counter");  // follows any promotion in the log
-  await_sum(c.at(1), "7");
-  REQUIRE_FALSE(is_promoted());
-
-  restart(c, 1);
-  REQUIRE(eventually(is_promoted));
-  CHECK(voters_on(c.at(1), directory_name) == ids({1, 2}));
-}
-
-TEST_CASE("a voter is not removed while the directory needs its vote") {
+TEST_CASE("a change completes only when the directory and every shard have followed") {
   cluster c(2);
-  await_records(c.at(1), ids({1, 2}));
-  stop_keepers(c);
-  const std::vector<codec::wanted_change> removal{{change_kind::remove, node_id{2}, {}}};
-  std::promise<error> outcome;
-  c.at(1).change_members("counter", {raft::joint_transition::automatic, removal},
-                         [&](error why) { outcome.set_value(std::move(why)); });
-  REQUIRE(outcome.get_future().get().code != error_code::ok);
-  REQUIRE(voters_on(c.at(1), "counter") == ids({1, 2}));
-
-  for (const auto id : {1U, 2U}) restart(c, id);
-  change(c.at(1), removal);
+  for (auto& [id, each] : c.nodes()) add_shop(*each);
+  write_seven(c.at(1), "shop:1");
+  change(c.at(1), {{change_kind::remove, node_id{2}, {}}});
   c.stop(node_id{2});
-  await_records(c.at(1), ids({1}));
+  await_sum(c.at(1), "7", "shop:1");
+  write_seven(c.at(1), "shop:0");
+  await_records(c.at(1), ids({1}), 4);
 }
 
-TEST_CASE("a membership change does not wait for a keeper that has not started") {
-  cluster c(2);
+TEST_CASE("a learner that is to vote is promoted after the node that was asked has restarted") {
+  cluster c(1);
+  const auto joins = c.start_another();
+  c.stop(joins);
+  change(c.at(1), {{change_kind::add_voter, joins, c.members().at(joins)}});
+  restart(c, 1);
+  write_seven(c.at(1), "counter");
+  c.start(joins);
   await_records(c.at(1), ids({1, 2}));
-  const auto& inside = c.at(1).inside();
-  groups::directory_keeper keeper(inside, inside.backend, inside.others, [] { return false; });
-  const codec::membership_request demotion{raft::joint_transition::automatic,
-                                           {{change_kind::add_learner, node_id{2}, {}}}};
-  CHECK(outcome_of([&](const auto& done) { keeper.change_members("counter", demotion, done); }) ==
-        error_code::ok);
+  CHECK(eventually([&] { return voters_on(c.at(2), "counter") == ids({1, 2}); }));
 }
 
-TEST_CASE("a directory without a quorum holds up neither readiness nor a membership change") {
+TEST_CASE("an explicit joint configuration lasts until an empty change") {
   cluster c(3);
-  await_records(c.at(1), ids({1, 2, 3}));
-  stop_keepers(c);
-  for (const auto id : ids({1, 2})) {
-    change(c.at(3), {{change_kind::add_learner, id, {}}}, directory_name);
-  }
-  for (const auto id : {1U, 2U}) {
-    REQUIRE(eventually([&] { return voters_on(c.at(id), directory_name) == ids({3}); }));
-  }
-  c.stop(node_id{3});
-  for (const auto id : {1U, 2U}) restart(c, id);
-  await_ready(c.at(1));
-  change(c.at(1), {{change_kind::remove, node_id{3}, {}}});
-
-  c.start(node_id{3});
+  const auto send = [&](const codec::membership_request& wanted) {
+    return outcome_of([&](const auto& done) { c.at(1).change_members("counter", wanted, done); });
+  };
+  const auto is_joint = [&] { return cluster::group_of(c.at(1)).core.peers.is_joint(); };
+  REQUIRE(send({raft::joint_transition::explicit_leave, {{change_kind::remove, node_id{3}, {}}}}) ==
+          error_code::ok);
+  write_seven(c.at(1), "counter");
+  await_sum(c.at(1), "7");
+  CHECK(is_joint());
+  REQUIRE(send({}) == error_code::ok);
   await_records(c.at(1), ids({1, 2}));
-  REQUIRE(eventually([&] { return !table_of(c.at(1)).contains(node_id{3}); }));
+  CHECK(eventually([&] { return !is_joint(); }));
+}
+
+TEST_CASE("a cluster that began without a node has a directory, and can exchange that node") {
+  const auto never_starts = "127.0.0.1:" + std::to_string(free_port());
+  const node_id skipped{9};
+  cluster c(2, {"counter"}, [&](node_options& o) {
+    if (o.join) return;
+    o.members[skipped] = never_starts;
+    o.begin_incomplete = true;
+  });
+  for (auto& [id, each] : c.nodes()) add_shop(*each);
+  write_seven(c.at(1), "shop:1");
+  const auto joins = c.start_another();
+  add_shop(c.at(3));
+  add_voter(c, c.at(1), joins);
+  REQUIRE(c.at(1).remove_node(skipped).get().message.empty());
+  await_records(c.at(1), ids({1, 2, 3}), 4);
+}
+
+TEST_CASE("while the feature level is held, only a node that is down can be removed") {
+  cluster c(3, {"counter"}, [](node_options& o) { o.level_max = codec::oldest_live_level; });
+  for (auto& [id, each] : c.nodes()) add_shop(*each);
+  write_seven(c.at(1), "shop:1");
+  const auto refusal = c.at(1).remove_node(node_id{3}).get();
+  CHECK(refusal.code == error_code::refused);
+  CHECK_THAT(refusal.message, Catch::Contains("finish-upgrade"));
+  c.stop(node_id{3});
+  REQUIRE(eventually([&] { return !table_of(c.at(1)).is_connected(node_id{3}); }));
+  REQUIRE(eventually([&] { return c.at(1).remove_node(node_id{3}).get().message.empty(); }));
+  await_records(c.at(1), ids({1, 2}), 4);
+  await_sum(c.at(1), "7", "shop:1");
 }
 
 TEST_CASE("a removed group loses its record, and its name can be used again") {
@@ -220,8 +212,7 @@ TEST_CASE("a removed group loses its record, and its name can be used again") {
   await_records(c.at(1), ids({1}), 3);
 }
 
-TEST_CASE("a program that has only an app replaces a disk shard by shard") {
-  const std::vector<std::string> shards{"shop:0", "shop:1"};
+TEST_CASE("a program that has only an app replaces a disk") {
   cluster c(3, {});
   for (auto& [id, each] : c.nodes()) add_shop(*each);
   await_ready(c.at(1));
@@ -229,16 +220,43 @@ TEST_CASE("a program that has only an app replaces a disk shard by shard") {
   const node_id lost{3};
   c.stop(lost);
   c.wipe(lost);
-  for (const auto& name : shards) change(c.at(1), {{change_kind::remove, lost, {}}}, name);
+  REQUIRE(c.at(1).remove_node(lost).get().message.empty());
   for (auto& [id, each] : c.nodes()) {
     REQUIRE(eventually([&, &on = *each] { return !table_of(on).contains(lost); }));
   }
   c.start(lost);
   add_shop(c.at(3));
-  for (const auto& name : shards) add_voter(c, c.at(1), lost, name);
+  REQUIRE(c.at(1).add_node(lost, c.members().at(lost)).get().message.empty());
   await_records(c.at(3), ids({1, 2, 3}), 3);
   c.stop(node_id{1});
   await_sum(c.at(3), "7", "shop:1");
+}
+
+TEST_CASE("a program that has only a kind grows from one node to three, and shrinks again") {
+  cluster c(1, {});
+  const auto add_kind = [&](std::uint64_t id) {
+    const auto make = [](const std::string& group) { return std::make_shared<counter>(group); };
+    REQUIRE(c.at(id).add_kind("tenant", make).code == error_code::ok);
+    c.at(id).finish_adding();
+  };
+  add_kind(1);
+  REQUIRE(c.at(1).create_group("tenant:a").get().message.empty());
+  write_seven(c.at(1), "tenant:a");
+  for (const std::uint64_t id : {2U, 3U}) {
+    const auto joins = c.start_another();
+    add_kind(id);
+    REQUIRE(c.at(1).add_node(joins, c.members().at(joins)).get().message.empty());
+  }
+  await_records(c.at(1), ids({1, 2, 3}));
+  REQUIRE(c.at(2).create_group("tenant:b").get().message.empty());
+  write_seven(c.at(2), "tenant:b");
+  // The first node removes itself.
+  for (const auto& [via, gone] : {std::pair{1U, 1U}, std::pair{3U, 2U}}) {
+    REQUIRE(c.at(via).remove_node(node_id{gone}).get().message.empty());
+    c.stop(node_id{gone});
+  }
+  for (const auto* group : {"tenant:a", "tenant:b"}) await_sum(c.at(3), "7", group);
+  await_records(c.at(3), ids({3}), 3);
 }
 
 TEST_CASE("a rescue removes a lost node from the healthy shards of a program with only an app") {

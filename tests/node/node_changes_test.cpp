@@ -83,12 +83,12 @@ TEST_CASE("a program learns that a node has become unreachable, and that it is b
   CHECK(changes.of(1).empty());
 }
 
-TEST_CASE("nodes cannot be changed before placement is enabled with valid options") {
+TEST_CASE("invalid options, an invalid address and the removal of the only node are rejected") {
   cluster c(1);
   auto& only = c.at(1);
   add_to_sum(c, "1");
-  CHECK(only.add_node(node_id{2}, "127.0.0.1:1").get().code == error_code::refused);
-  CHECK(only.remove_node(node_id{1}).get().code == error_code::refused);
+  CHECK(only.add_node(node_id{2}, "no port").get().code == error_code::invalid_argument);
+  CHECK(only.remove_node(node_id{1}).get().code == error_code::invalid_argument);
   CHECK(only.enable_placement({.replicas = 4}).get().code == error_code::invalid_argument);
   CHECK(only.enable_placement({.repair_after = -1s}).get().code == error_code::invalid_argument);
   CHECK(only.enable_placement().get().code == error_code::ok);
@@ -147,7 +147,7 @@ TEST_CASE("a group that no node runs prevents a removal, unless it is abandoned"
 
 TEST_CASE("a program replaces a node that has lost its disk") {
   cluster c(3);
-  REQUIRE(c.at(1).enable_placement().get().code == error_code::ok);
+  if (GENERATE(false, true)) REQUIRE(c.at(1).enable_placement().get().code == error_code::ok);
   add_to_sum(c, "7");
   c.stop(node_id{3});
   c.wipe(node_id{3});

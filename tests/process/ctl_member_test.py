@@ -29,18 +29,13 @@ def knows(*ids):
     return (200, json.dumps({"id": 1, "members": members}).encode())
 
 
-def has_3_in(*names):
-    """GET /admin/v1/groups"""
-    groups = [{"name": name, "members": [{"id": 3}]} for name in names]
-    return (200, json.dumps({"groups": groups}).encode())
-
-
-VOTERS = shown("voter", "voter", "voter")
 GROUPS = (200, b'{"node":1,"groups":[{"name":"kv"},{"name":"strings"}]}')
 # A removal from all groups also looks for unregistered ones, on every node.
 SURVEY = [GROUPS, knows(), GROUPS]
-POSSIBLE = (200, b'{"possible":true}')
-CHECK = "/admin/v1/members/check"
+# Before a node is added or removed, troupectl asks each endpoint whether it is that node.
+SELF = knows()
+PENDING = error(409, "change_pending")
+BEHIND = error(409, "not_caught_up")
 
 
 class Member(unittest.TestCase):
@@ -50,152 +45,87 @@ class Member(unittest.TestCase):
             done = ctl(node.address, *arguments, **more)
         self.assertEqual(done.returncode, code, done.stderr.decode())
         self.stderr = done.stderr.decode()
-        self.targets = [path for _, path, _, _ in node.requests]
-        posted = [json.loads(body) for method, path, body, _ in node.requests
-                  if method == "POST" and path != CHECK]
-        return done.stdout.decode(), posted
+        posts = [(path, body) for method, path, body, _ in node.requests if method == "POST"]
+        self.targets = [path for path, _ in posts]
+        return done.stdout.decode(), [json.loads(body or "null") for _, body in posts]
 
     def test_a_node_is_added_as_a_learner(self):
-        said, posted = self.run_ctl([VOTERS, COMMITTED], "member", "add", "4", "h:4",
+        said, posted = self.run_ctl([SELF, PENDING, COMMITTED], "member", "add", "4", "h:4",
                                     "--group", "kv")
         self.assertEqual(said, "kv: added 4 as a learner\n")
-        self.assertEqual(posted, [{"changes": [{"op": "add", "id": 4, "address": "h:4"}]}])
+        self.assertEqual(posted, [{"changes": [{"op": "add", "id": 4, "address": "h:4"}]}] * 2)
+        self.assertEqual(self.targets, ["/admin/v1/members?group=kv",
+                                        "/admin/v1/members?group=kv&resume=true"])
 
     def test_a_node_is_added_as_a_voter_when_asked(self):
-        said, posted = self.run_ctl([VOTERS, COMMITTED], "member", "add", "4", "h:4", "--voter",
-                                    "--group", "kv")
+        said, posted = self.run_ctl([SELF, PENDING, COMMITTED], "member", "add", "4", "h:4",
+                                    "--voter", "--group", "kv")
         self.assertEqual(said, "kv: added 4, which becomes a voter once it has caught up\n")
         self.assertTrue(posted[0]["changes"][0]["voter"])
 
-    def test_all_groups_are_changed_when_none_is_named(self):
-        answers = [*SURVEY, POSSIBLE, VOTERS, COMMITTED, VOTERS, COMMITTED]
-        said, posted = self.run_ctl(answers, "member", "remove", "1")
-        self.assertEqual(said, "kv: removed 1\nstrings: removed 1\n")
-        self.assertEqual(posted, [{"changes": [{"op": "remove", "id": 1}]}] * 2)
-        self.assertEqual([path for path in self.targets if "strings" in path],
-                         ["/admin/v1/groups/strings/members"] * 2)
-
-    def test_a_removal_from_one_group_is_waited_for_until_the_endpoint_has_it(self):
-        for views in ([knows(3), has_3_in("kv", "strings"), knows(3), has_3_in("strings")],
-                      [knows(3), has_3_in(), knows()]):
-            self.run_ctl([VOTERS, COMMITTED, *views], "member", "remove", "3", "--group", "kv")
-            self.assertEqual((len(self.targets), self.stderr), (2 + len(views), ""))
+    def test_all_groups_are_changed_at_once_when_none_is_named(self):
+        said, _ = self.run_ctl([*SURVEY, SELF, PENDING, COMMITTED, knows(1)],
+                               "member", "remove", "3")
+        self.assertEqual(said, "kv: removed 3\nstrings: removed 3\n")
+        self.assertEqual(self.targets, ["/admin/v1/members", "/admin/v1/members?resume=true"])
 
     def test_an_endpoint_that_does_not_apply_a_removal_is_named(self):
-        self.run_ctl([*SURVEY, POSSIBLE, *2 * [VOTERS, COMMITTED], knows(3)],
-                     "member", "remove", "3")
+        self.run_ctl([*SURVEY, SELF, PENDING, COMMITTED, knows(3)], "member", "remove", "3")
         self.assertRegex(self.stderr, r"127.0.0.1:\d+ has not applied the removal of node 3")
 
-    def test_no_group_is_changed_when_the_check_fails(self):
-        _, posted = self.run_ctl([*SURVEY, error(422, "refused")], "member", "remove", "3", code=1)
-        self.assertEqual((self.targets[len(SURVEY):], posted), ([CHECK], []))
-
-    def test_the_check_waits_for_a_learner_and_is_skipped_after_another_error(self):
-        learner = shown("voter", "learner")
-        for check in ([error(409, "not_caught_up"), POSSIBLE], [error(404, "not_found")]):
-            _, posted = self.run_ctl([GROUPS, *check, *2 * [learner, COMMITTED]],
-                                     "member", "promote", "2")
-            self.assertEqual(len(posted), 2)
-
-    def test_a_repeated_command_succeeds_without_the_leader_among_the_endpoints(self):
-        follower = shown(None, "voter", "voter", role="follower")
-        for command, views, rejection in (
-                (("remove", "1"), 2, error(404, "unknown_peer")),
-                (("change", "remove:1", "promote:3"), 2, error(404, "unknown_peer")),
-                (("add", "3", "h:3", "--promote"), 4, error(400, "invalid_argument"))):
-            said, _ = self.run_ctl([*views * [follower], rejection, knows(2, 3)],
-                                   "member", *command, "--group", "kv")
-            self.assertEqual(said, "kv: nothing to do\n")
-
-    def test_a_change_under_way_is_waited_for(self):
-        answers = [VOTERS, error(409, "change_pending"), VOTERS, error(503, "no_leader", True),
-                   COMMITTED]
+    def test_a_step_is_repeated_after_every_error_that_may_pass(self):
+        answers = [PENDING, error(503, "no_leader", True), error(504, "outcome_unknown"), COMMITTED]
         said, posted = self.run_ctl(answers, "member", "demote", "2", "--group", "kv")
-        self.assertEqual(said, "kv: demoted 2\n")
-        self.assertEqual(len(posted), 3)
+        self.assertEqual((said, len(posted)), ("kv: demoted 2\n", 4))
 
     def test_promotion_waits_until_the_learner_has_caught_up(self):
-        learner = shown("voter", "learner")
-        answers = [shown("voter"), shown("voter"), COMMITTED, learner, error(409, "not_caught_up"),
-                   learner, error(409, "not_caught_up"), learner, COMMITTED]
-        said, posted = self.run_ctl(answers, "member", "add", "2", "h:2", "--promote",
-                                    "--group", "kv")
+        said, posted = self.run_ctl([SELF, PENDING, COMMITTED, BEHIND, PENDING, COMMITTED],
+                                    "member", "add", "2", "h:2", "--promote", "--group", "kv")
         self.assertEqual(said, "kv: added 2, which is now a voter\n")
         self.assertEqual([each["changes"][0]["op"] for each in posted],
-                         ["add", "promote", "promote", "promote"])
+                         ["add", "add", "promote", "promote", "promote"])
 
     def test_a_learner_that_does_not_catch_up_ends_with_3(self):
-        answers = [shown("voter", "learner"), error(409, "not_caught_up"),
-                   shown("voter", "learner"), error(409, "not_caught_up"),
-                   shown("voter", "learner"), error(409, "not_caught_up")]
-        said, posted = self.run_ctl(answers, "member", "promote", "2", "--group", "kv", code=3,
-                                    timeout="0.25")
-        self.assertEqual(said, "kv: failed: not_caught_up: so it is\n")
-        self.assertTrue(posted)
+        self.run_ctl([BEHIND], "member", "promote", "2", "--group", "kv", code=3, timeout="0.25")
+        self.assertIn("not_caught_up: so it is", self.stderr)
 
-    def test_after_an_unknown_outcome_the_group_is_looked_at(self):
-        answers = [VOTERS, error(504, "outcome_unknown"), shown("voter", "voter"), knows(1, 2)]
-        said, posted = self.run_ctl(answers, "member", "remove", "3", "--group", "kv")
-        self.assertEqual(said, "kv: removed 3\n")
-        self.assertEqual(len(posted), 1)
+    def test_a_change_that_does_not_finish_ends_with_4(self):
+        self.run_ctl([PENDING], "member", "demote", "3", "--group", "kv", code=4, timeout="0.35")
+        self.assertIn("again to resume", self.stderr)
 
-    def test_what_is_not_committed_is_asked_for_again(self):
-        answers = [VOTERS, error(504, "outcome_unknown"),
-                   shown("voter", "voter", committed=False), error(409, "change_pending"),
-                   shown("voter", "voter"), knows(1, 2)]
-        said, posted = self.run_ctl(answers, "member", "remove", "3", "--group", "kv")
-        self.assertEqual((said, len(posted)), ("kv: removed 3\n", 2))
+    def test_a_change_that_has_been_made_is_nothing_to_do(self):
+        said, _ = self.run_ctl([COMMITTED], "member", "promote", "2", "--group", "kv")
+        self.assertEqual(said, "kv: nothing to do\n")
 
-    def test_a_node_that_is_gone_after_an_unknown_outcome_was_removed(self):
-        elsewhere = shown("voter", "voter", "voter", role="follower")
-        answers = [elsewhere, elsewhere, error(504, "outcome_unknown"), elsewhere, elsewhere,
-                   error(404, "unknown_peer")]
-        said, _ = self.run_ctl(answers, "member", "remove", "3", "--group", "kv")
-        self.assertEqual(said, "kv: removed 3\n")
+    def test_a_refusal_is_final(self):
+        said, posted = self.run_ctl([GROUPS, error(422, "refused")], "member", "demote", "1", code=1)
+        self.assertEqual((said, len(posted)), ("", 1))
 
-    def test_an_outcome_that_stays_unknown_ends_with_4(self):
-        answers = [VOTERS, error(504, "outcome_unknown"), VOTERS, error(409, "change_pending")] * 9
-        self.run_ctl(answers, "member", "remove", "3", "--group", "kv", code=4, timeout="0.35")
-
-    def test_what_is_so_already_is_not_asked_for(self):
-        said, posted = self.run_ctl([VOTERS], "member", "promote", "2", "--group", "kv")
-        self.assertEqual((said, posted), ("kv: nothing to do\n", []))
-        self.assertEqual(self.run_ctl([VOTERS], "member", "leave-joint", "--group", "kv")[0],
-                         "kv: nothing to do\n")
-
-    def test_a_followers_view_does_not_prove_that_there_is_nothing_to_do(self):
-        follower = shown("voter", "voter", role="follower")
-        _, posted = self.run_ctl([follower, follower, COMMITTED], "member", "promote", "3",
-                                 "--group", "kv")
-        self.assertEqual(len(posted), 1)
-
-    def test_a_refusal_is_final_and_the_other_groups_go_on(self):
-        answers = [*SURVEY, POSSIBLE, VOTERS, error(400, "invalid_argument"), VOTERS, COMMITTED]
-        said, posted = self.run_ctl(answers, "member", "remove", "1", code=1)
-        self.assertEqual(said, "kv: failed: invalid_argument: so it is\nstrings: removed 1\n")
-        self.assertIn("not applied to every group: invalid_argument", self.stderr)
-        self.assertEqual(len(posted), 2)
+    def test_a_node_of_the_previous_release_is_named_as_the_cause(self):
+        self.run_ctl([GROUPS, error(405, "method_not_allowed")], "member", "demote", "1", code=1)
+        self.assertIn("older release", self.stderr)
 
     def test_json_has_a_result_for_each_group(self):
-        answers = [*SURVEY, POSSIBLE, VOTERS, error(400, "invalid_argument"), VOTERS, COMMITTED]
-        said, _ = self.run_ctl(answers, "--output", "json", "member", "remove", "1", code=1)
-        self.assertEqual(json.loads(said), {"groups": [
-            {"group": "kv", "result": "failed", "error": "invalid_argument: so it is"},
-            {"group": "strings", "result": "done", "error": None}]})
+        for answers, code, result, why in (
+                ([PENDING, COMMITTED], 0, "done", None), ([COMMITTED], 0, "already", None),
+                ([error(400, "invalid_argument")], 1, "failed", "invalid_argument: so it is")):
+            said, _ = self.run_ctl([GROUPS, *answers], "--output", "json", "member", "demote", "1",
+                                   code=code)
+            self.assertEqual(json.loads(said), {"groups": [
+                {"group": group, "result": result, "error": why} for group in ("kv", "strings")]})
 
     def test_several_changes_go_in_one_request(self):
-        answers = [VOTERS, COMMITTED]
-        said, posted = self.run_ctl(answers, "member", "change", "add-voter:4@h:4", "remove:1",
-                                    "--transition", "explicit", "--group", "kv")
-        self.assertEqual(said, "kv: changed add-voter:4@h:4 remove:1; to end the joint "
+        said, posted = self.run_ctl([SELF, SELF, PENDING, COMMITTED], "member", "change",
+                                    "add-voter:4@h:4", "remove:2", "--transition", "explicit",
+                                    "--group", "kv")
+        self.assertEqual(said, "kv: changed add-voter:4@h:4 remove:2; to end the joint "
                                "configuration: troupectl member leave-joint\n")
-        self.assertEqual(posted, [{"transition": "explicit", "changes": [
-            {"op": "add", "id": 4, "address": "h:4", "voter": True}, {"op": "remove", "id": 1}]}])
+        self.assertEqual(posted[0], {"transition": "explicit", "changes": [
+            {"op": "add", "id": 4, "address": "h:4", "voter": True}, {"op": "remove", "id": 2}]})
 
     def test_a_joint_configuration_is_left(self):
-        joint = shown("outgoing", "voter", joint=True)
-        said, posted = self.run_ctl([joint, COMMITTED], "member", "leave-joint", "--group", "kv")
-        self.assertEqual((said, posted), ("kv: left\n", [{"changes": []}]))
+        said, posted = self.run_ctl([PENDING, COMMITTED], "member", "leave-joint", "--group", "kv")
+        self.assertEqual((said, posted[0]), ("kv: left\n", {"changes": []}))
 
     def test_members_are_listed(self):
         listed = shown("voter", "learner", joint=True)

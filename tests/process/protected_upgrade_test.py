@@ -73,6 +73,9 @@ class ProtectedUpgradeTest(ProtectedClusterCase):
         first, *_ = self.begin_old(self.enterContext(Cluster(3, AUTH)))
         added = self.cluster.add_node(*AUTH)
         added.start()
+        # Only with placement can this troupectl add a node through the previous release.
+        wait_until(lambda: ctl(first.http_address, "--token", self.token, "placement",
+                               "enable").returncode == 0, "placement")
         done = ctl(first.http_address, "--token", self.token, "member", "add", "4",
                    added.peer_address, "--promote")
         self.assertEqual(done.returncode, 0, done.stderr)

@@ -95,7 +95,7 @@ class FinishUpgradeTest(unittest.TestCase):
         other.start()
         cluster.wait_ready([other])
         wait_for_level([other])
-        ctl_json(cluster.endpoints(), "member", "add", "4", other.peer_address)
+        self.add_fourth(cluster.nodes[0], other)
         self.assert_level_outlasts_rejections(cluster.nodes[:3])
 
     def test_a_node_of_a_former_cluster_at_the_same_addresses_does_not_raise_the_level(self):
@@ -113,8 +113,14 @@ class FinishUpgradeTest(unittest.TestCase):
         cluster.wait_ready(reinstalled)
         wait_for_level(reinstalled, OLDEST_LIVE_LEVEL)
         leftover.start()
-        ctl_json(reinstalled[0].http_address, "member", "add", "4", leftover.peer_address)
+        self.add_fourth(reinstalled[0], leftover)
         self.assert_level_outlasts_rejections(reinstalled)
+
+    def add_fourth(self, via, node):
+        """At the previous level, that takes placement."""
+        wait_until(lambda: has_adopted(via), "the directory has all nodes and groups")
+        ctl_json(via.http_address, "placement", "enable")
+        ctl_json(via.http_address, "member", "add", "4", node.peer_address)
 
     def assert_level_outlasts_rejections(self, nodes):
         for node in nodes:

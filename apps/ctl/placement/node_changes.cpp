@@ -199,8 +199,9 @@ outcome complete_node_change(session& s, const char* method, std::uint64_t id,
 failure with_upgrade_advice(failure failed) {
   if (failed.code != "method_not_allowed") return failed;
   return {exit_refused,
-          "the members cannot change during an upgrade: run this release on every node, and then "
-          "troupectl finish-upgrade. To remove a node that is down, ask an upgraded node"};
+          "the endpoint runs an older release. Use that release's troupectl if no node is upgraded "
+          "yet. Otherwise upgrade every node, and run troupectl finish-upgrade; until then, an "
+          "upgraded node can only remove a node that is down"};
 }
 
 /// The directory keeps the record of a group that no program has any more. So only the groups that

@@ -1,7 +1,6 @@
-// The rules by which the directory follows the ordinary groups, and who may add nodes.
+// The rules by which the directory corrects its records, and who may add nodes.
 #include <catch2/catch.hpp>
 
-#include "cluster/directory/following_rules.hpp"
 #include "cluster/directory/record_rules.hpp"
 #include "cluster/placement/directory/apply.hpp"
 #include "cluster/placement/planner/node_checks.hpp"
@@ -11,14 +10,12 @@ namespace directory_rules_test {
 
 using namespace troupe;
 using placement::directory_group;
-using raft::change_kind;
 using raft::group_id;
 using raft::node_id;
 
 namespace {
 
 using numbers = std::vector<std::uint64_t>;
-using changes = std::vector<codec::wanted_change>;
 
 constexpr group_id orders{7};
 constexpr group_id shard{8};
@@ -35,19 +32,6 @@ placement::node_description with_storage(std::uint64_t storage_id) {
   return {storage_id, {}, 1, {}};
 }
 
-groups::following_step step(const raft::configuration& wanted, const raft::configuration& now,
-                            const numbers& connected, const numbers& caught_up) {
-  raft::core_status leader;
-  leader.peers = now;
-  leader.commit = raft::log_index{100};
-  for (const auto id : ids(caught_up)) {
-    auto& progress = leader.progress.emplace_back();
-    progress.id = id;
-    progress.match = leader.commit;
-  }
-  return groups::next_following_step(wanted, leader, ids(connected), 10);
-}
-
 /// A directory whose leader applies its corrections until none is left.
 struct corrected {
   placement::directory state;
@@ -55,6 +39,7 @@ struct corrected {
   std::map<group_id, std::string> plain{{directory_group, "cluster:directory"}, {orders, "orders"}};
   numbers unreachable;
   bool is_founded = true;
+  bool may_take_over = false;
   std::uint64_t index = 0;
 
   corrected() {
@@ -67,7 +52,8 @@ struct corrected {
   }
   void settle() {
     const groups::actual_groups actual{plain, [this](group_id id) { return configurations[id]; },
-                                       [this](group_id) { return is_founded; }, ids(unreachable)};
+                                       [this](group_id) { return is_founded; }, ids(unreachable),
+                                       may_take_over};
     for (int round = 0; round < 10; ++round) {
       for (const auto& each : groups::corrections(state, actual, 1)) apply(each);
     }
@@ -76,67 +62,6 @@ struct corrected {
 };
 
 }  // namespace
-
-TEST_CASE("the directory takes the reference group's voters, and all other nodes as learners") {
-  CHECK(groups::followed_members(peers({1, 2}, {3}), ids({1, 4})) == peers({1, 2}, {3, 4}));
-  auto joint = peers({3, 4});
-  joint.outgoing = ids({1, 2});
-  CHECK(groups::followed_members(joint, {}) == peers({1, 2}, {3, 4}));
-}
-
-TEST_CASE("the reference group changes its voters only after the directory") {
-  const auto may_swap = [](const raft::configuration& directory, const numbers& unreachable) {
-    return groups::may_change_voters(ids({1, 2, 3}), ids({1, 2, 4}), directory, ids(unreachable));
-  };
-  CHECK(may_swap(peers({1, 2, 4}, {3}), {}));
-  CHECK_FALSE(may_swap(peers({1, 2, 3, 4}), {3}));
-  CHECK_FALSE(may_swap(peers({1, 2}, {3, 4}), {}));
-  auto joint = peers({1, 2, 4});
-  joint.outgoing = ids({1, 2});
-  CHECK_FALSE(may_swap(joint, {}));
-  CHECK_FALSE(may_swap({}, {}));
-  CHECK_FALSE(may_swap(peers({1, 2, 4}, {3}), {2, 4}));  // the new voters have no majority
-  // Waiting would not help.
-  CHECK(may_swap(peers({1, 2}, {3, 4}), {4}));
-  CHECK(may_swap(peers({1, 3}, {2, 4}), {3}));
-}
-
-TEST_CASE("the directory takes announced voters only while they are members of the reference") {
-  CHECK(groups::followed_members(peers({1}, {2}), {}, ids({1, 2})) == peers({1, 2}));
-  CHECK(groups::followed_members(peers({1}), ids({1, 2}), ids({1, 2})) == peers({1}, {2}));
-}
-
-TEST_CASE("an announced change of voters ends when it expires or the voters change") {
-  groups::peer_table table({}, {});
-  const groups::peer_table::clock::time_point now;
-  const auto later = now + std::chrono::seconds{1};
-  table.announce({ids({1}), ids({1, 2}), later});
-  CHECK(table.voters_after(ids({1}), now) == ids({1, 2}));
-  CHECK(table.voters_after(ids({1}), later) == ids({1}));
-  CHECK(table.voters_after(ids({3}), now) == ids({3}));
-}
-
-TEST_CASE("a new voter of the directory catches up as a learner first") {
-  const auto wanted = peers({1, 2, 4});
-  CHECK(step(wanted, peers({1, 2, 3}), {1, 2, 3, 4}, {}).change.changes ==
-        changes{{change_kind::add_learner, node_id{4}, {}}});
-  const auto waiting = step(wanted, peers({1, 2, 3}, {4}), {1, 2, 3, 4}, {1, 2, 3});
-  CHECK_FALSE(waiting.is_done);
-  CHECK(waiting.change.changes.empty());
-  CHECK(step(wanted, peers({1, 2, 3}, {4}), {1, 2, 3, 4}, {4}).change.changes ==
-        changes{{change_kind::add_voter, node_id{4}, {}}, {change_kind::remove, node_id{3}, {}}});
-  CHECK(step(wanted, wanted, {1, 2, 4}, {}).is_done);
-}
-
-TEST_CASE("a new voter that is down does not keep a removed node in the directory") {
-  const auto wanted = peers({1, 2, 4});
-  CHECK(step(wanted, peers({1, 2, 3}, {4}), {1, 2}, {}).change.changes ==
-        changes{{change_kind::remove, node_id{3}, {}}});
-  CHECK(step(wanted, peers({1, 2}, {4}), {1, 2}, {}).is_done);
-  const auto stuck = step(peers({4}), peers({1}, {4}), {1}, {});
-  CHECK(stuck.is_done);
-  CHECK(stuck.change.changes.empty());
-}
 
 TEST_CASE("a voter that died before it registered does not keep groups from being adopted") {
   corrected c;
@@ -148,7 +73,7 @@ TEST_CASE("a voter that died before it registered does not keep groups from bein
   CHECK(c.state.groups.at(orders).desired == peers({1, 2, 3}));
 }
 
-TEST_CASE("records follow the groups only while placement is disabled") {
+TEST_CASE("records follow the groups only until the directory decides the members") {
   corrected c;
   c.unreachable = {3};
   c.settle();
@@ -170,6 +95,44 @@ TEST_CASE("records follow the groups only while placement is disabled") {
     c.settle();
     CHECK(c.state == before);
   }
+}
+
+TEST_CASE("the directory takes over by itself only if the fixed groups have its members") {
+  corrected c;
+  auto with_orders = with_storage(3);
+  with_orders.supported["orders"] = {1, 1};
+  c.apply(placement::register_node{node_id{3}, with_orders});
+  c.settle();
+  CHECK_FALSE(c.state.decides_members());
+  c.may_take_over = true;
+  c.configurations[orders] = peers({1}, {2, 3});  // as during a restore
+  c.settle();
+  CHECK_FALSE(c.state.decides_members());
+  c.configurations[orders] = peers({1, 2, 3});
+  c.settle();
+  REQUIRE(c.state.decides_members());
+  CHECK_FALSE(groups::registration(c.state, node_id{4}, with_storage(4), false));
+
+  const auto before = c.state;
+  c.configurations[orders] = peers({1}, {2, 3});
+  c.settle();
+  CHECK(c.state == before);
+
+  c.apply(placement::assign_roles{{}, {{node_id{2}, placement::member_role::none}}});
+  for (const auto id : {directory_group, orders}) {
+    c.settle();
+    CHECK(c.state.nodes.contains(node_id{2}));
+    c.apply(placement::report_converged{id, c.state.groups.at(id).generation, {}});
+  }
+  c.settle();
+  CHECK_FALSE(c.state.nodes.contains(node_id{2}));
+}
+
+TEST_CASE("a node that was skipped and has never been seen does not hold the feature level") {
+  groups::peer_table table({{node_id{1}, "h:1"}, {node_id{2}, "h:2"}}, {}, node_id{1});
+  CHECK(table.common_level(codec::newest_group_level) == codec::newest_group_level);
+  REQUIRE_FALSE(table.meet(node_id{2}, 102, {}));
+  CHECK(table.common_level(codec::newest_group_level) == codec::oldest_live_level);
 }
 
 TEST_CASE("a processor that no running node has loses only the voter that is given up") {
@@ -256,7 +219,7 @@ TEST_CASE("a node beyond the directory's limit does not try to register") {
   CHECK_FALSE(groups::registration(c.state, node_id{99}, with_storage(99), false));
 }
 
-TEST_CASE("an outdated shard neither revives nor drops a node, unless placement is disabled") {
+TEST_CASE("an outdated shard neither revives nor drops a node once the directory decides") {
   const auto source = GENERATE(groups::node_source::unknown, groups::node_source::all_groups,
                                groups::node_source::directory_only);
   groups::peer_table table({{node_id{1}, "h:1"}, {node_id{2}, "h:2"}, {node_id{3}, "h:3"}}, {});
@@ -295,29 +258,6 @@ TEST_CASE("a group that is ahead of the directory does not drop its new members"
   table.follow(orders, peers({1}, {4}));
   table.follow(orders, peers({1, 4}));
   CHECK(table.contains(node_id{4}));
-}
-
-TEST_CASE("the shards get the members of a plain reference group, but not those of a restore") {
-  placement::directory state;
-  for (const auto id : ids({1, 2, 3})) state.nodes[id].id = id;
-  state.groups[orders].id = orders;
-  state.groups[shard].app = "shop";
-  const auto recorded = [&](group_id reference, const raft::configuration& of_reference) {
-    return groups::members_to_record(state, reference, of_reference);
-  };
-  CHECK(recorded(orders, peers({1, 2}, {3, 4})) == peers({1, 2}, {3}));
-  CHECK_FALSE(recorded(orders, peers({1, 2, 4})));  // node 4 has not registered
-  CHECK_FALSE(recorded(shard, peers({1, 2})));
-
-  state.members = peers({1, 2, 3});
-  CHECK_FALSE(recorded(orders, peers({1, 2, 3})));
-  CHECK_FALSE(recorded(orders, peers({1}, {2, 3})));
-  CHECK(recorded(orders, peers({1})) == peers({1}));  // as after a rescue
-  state.members = peers({1, 2}, {3});
-  CHECK(recorded(orders, peers({1}, {2, 3})) == peers({1}, {2, 3}));
-  CHECK_FALSE(recorded(shard, peers({1, 2})));
-  state.groups.erase(orders);
-  CHECK(recorded(shard, peers({1, 2})) == raft::configuration{});
 }
 
 }  // namespace directory_rules_test

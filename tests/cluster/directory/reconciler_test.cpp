@@ -203,4 +203,26 @@ TEST_CASE("while placement is paused, a leader leaves a converged group as it is
   CHECK(g.generations_written().empty());
 }
 
+TEST_CASE("a fixed group follows its record only once the directory has taken over") {
+  reconciled_group g;
+  auto& state = g.directory->state;
+  state.mode = placement::placement_mode::every_node;
+  state.members = raft::make_configuration(ids({1, 2, 3}));
+  g.desire(ids({1, 2}), 11);
+  g.run_for(500ms);
+  CHECK(g.generations_written().empty());
+  state.roles.emplace();
+  g.desire(ids({1, 2}), 11, true);
+  g.run_for(500ms);
+  CHECK(g.generations_written().empty());
+
+  const bool stays_joint = GENERATE(false, true);
+  if (stays_joint) state.roles->joint = generation_at(11);
+  g.desire(ids({1, 2}), 11);
+  g.run_for(500ms);
+  CHECK(g.status().core.peers.voters == ids({1, 2}));
+  CHECK(g.status().core.peers.is_joint() == stays_joint);
+  CHECK(g.directory->reports.empty() == stays_joint);
+}
+
 }  // namespace reconciler_test

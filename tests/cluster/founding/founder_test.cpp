@@ -290,7 +290,7 @@ TEST_CASE("a group that has founded the directory ignores later founding entries
   CHECK_FALSE(recorded.contains(added));
 }
 
-TEST_CASE("a new cluster founds the directory with its first groups, unless a node is skipped") {
+TEST_CASE("a new cluster founds the directory with its first groups, also if a node is skipped") {
   const bool is_skipped = GENERATE(false, true);
   const auto running = is_skipped ? ids{1, 2} : ids{1, 2, 3};
   founders c;
@@ -302,7 +302,8 @@ TEST_CASE("a new cluster founds the directory with its first groups, unless a no
   }
   c.exchange(running);
   CHECK(c.initial(1) == voters({1, 2, 3}));
-  CHECK(c.initial(1, the_directory) == (is_skipped ? voters({}) : voters({1, 2, 3})));
+  CHECK(c.initial(1, the_directory) == voters({1, 2, 3}));
+  CHECK(c.at(1).state().is_complete);  // so later groups do not wait for node 3
 }
 
 TEST_CASE("an existing cluster founds the directory by an entry, and makes it the anchor") {
@@ -317,7 +318,6 @@ TEST_CASE("an existing cluster founds the directory by an entry, and makes it th
   c.exchange({1, 2});
   CHECK(c.initial(1, the_directory) == voters({1, 2, 3}));
   CHECK(c.at(1).anchor() == the_directory);
-  CHECK(c.at(1).oldest() == first);
 }
 
 TEST_CASE("a removed group is founded again with the current members") {

@@ -1,4 +1,4 @@
-// The members that the shards follow while placement is disabled.
+// The members that the shards follow before the directory has taken over.
 #include <catch2/catch.hpp>
 
 #include "cluster/placement/replica_rule.hpp"

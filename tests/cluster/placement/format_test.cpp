@@ -53,7 +53,10 @@ TEST_CASE("each directory command has fixed bytes, and no prefix of them decodes
       {report_started{group_9, {raft::term{6}, raft::log_index{7}}}, "94051609920607"},
       {set_members{raft::make_configuration(ids({1}), ids({2}))}, "93051795910191029090c2"},
       {hold_groups{{node_3, {group_9}, 2}}, "95051803910902"},
-      {place_kind{"s", {5, {"z"}, true}}, "960519a1730591a17ac3"}};
+      {place_kind{"s", {5, {"z"}, true}}, "960519a1730591a17ac3"},
+      {take_over{{{group_9, raft::make_configuration(ids({1}), ids({2}))}}},
+       "93051a810995910191029090c2"},
+      {assign_roles{group_9, {{node_3, member_role::joining}}, true}, "96051b09810302c3c2"}};
   REQUIRE(samples.size() == std::variant_size_v<command>);
   for (const auto& [asked, expected] : samples) {
     CAPTURE(expected);
@@ -90,6 +93,7 @@ TEST_CASE("the directory's rows have fixed bytes") {
             {"6b", ""},
             {"6d", ""},
             {"6e0000000000000003", "9707a17a0181a17392010281a1730190c2"},
+            {"6f", ""},
             {"700000000000000008", ""},
             {"700000000000000009", "9da173a17381030780959103909090c2920205c29103910390909080"},
             {"720000000000000008", "920205"},
@@ -105,6 +109,12 @@ TEST_CASE("the directory's rows have fixed bytes") {
   given(place_kind{"k", {5, {"z"}, true}});
   CHECK(rows.at("7a6b") == "930591a17ac3");
   CHECK(hex_of(encode_clock({entry_4, 5})) == "93020405");
+}
+
+TEST_CASE("the row of the pending roles has fixed bytes") {
+  directory state;
+  state.roles = {{{group_9, node_3}}, entry_4, group_9};
+  CHECK(hex_of(row_at(state, "o").value()) == "939192090392020409");
 }
 
 TEST_CASE("the row of a recreated shard says so until the shard has started") {
@@ -139,6 +149,9 @@ TEST_CASE("a node's report has fixed bytes") {
   const auto bytes = encode_report(report);
   CHECK(hex_of(bytes) == "9664329102049108919509020795920102909090c29101");
   CHECK(encode_report(decode_report(bytes).value()) == bytes);
+  const auto with_wishes = encode_report({{100, 50, {}, 3, {}, 0, {group_9}}, {}});
+  CHECK(hex_of(with_wishes) == "9864329003909091009109");
+  CHECK(encode_report(decode_report(with_wishes).value()) == with_wishes);
 }
 
 }  // namespace troupe::placement::testing

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "codec/group_name.hpp"
+#include "node/node_membership.hpp"
 #include "tests/cluster/simulation/advice.hpp"
 #include "tests/cluster/simulation/tenants.hpp"
 #include "tests/cluster/simulation/workers.hpp"
@@ -342,37 +343,93 @@ void leased_tenant(cluster& c) {
   remove_leased_tenant(c, group);
 }
 
-/// As troupectl does: only the plain groups are changed, and a tenant signs up meanwhile.
-void change_members(cluster& c, const codec::wanted_change& change) {
-  for (const auto& group : c.wanted.processors) {
+// ---- members, while every node holds every group ------------------------------------------------
+
+/// Soon, one of the members crashes or is cut off for a while, or nothing happens. It is not
+/// `spared`, and everything is repaired within 7 election timeouts.
+void disturb(cluster& c, const node_set& spared) {
+  const auto victim = other_than(c, spared);
+  const auto at = c.w.up_to(c.w.below(2) == 0 ? timeout / 10 : 2 * timeout);
+  const auto until = at + timeout + c.w.up_to(4 * timeout);
+  const auto fault = c.w.below(3);
+  if (fault == 0) {
+    c.w.after(at, [&c, victim] { c.w.crash(victim); });
+    c.w.after(until, [&c, victim] { c.start(victim); });
+  } else if (fault == 1) {
+    c.w.after(at, [&c, victim, others = c.members] {
+      for (const auto other : others) {
+        if (other != victim) c.w.cut(victim, other);
+      }
+    });
+    c.w.after(until, [&c, victim] { c.w.repair(victim); });
+  }
+}
+
+/// In `group`, or in all if that is empty. Like a program, it then sometimes changes the fixed
+/// groups one by one. A node fails meanwhile, and a tenant signs up.
+void change_members(cluster& c, const codec::wanted_change& change, const std::string& group = {}) {
+  const auto repaired_at = c.w.now() + (8 * timeout);
+  disturb(c, {change.id});
+  const bool is_program = group.empty() && !c.wanted.processors.empty() && c.w.below(2) == 0;
+  const codec::membership_request wanted{raft::joint_transition::automatic, {change}};
+  for (const auto& each : is_program ? c.wanted.processors : names{group}) {
     const auto send = [&](const node_access& n, const auto& done) {
-      codec::membership_request wanted;
-      wanted.changes.push_back(change);
-      n.self.change_members(group, wanted, [done](const error& why) {
+      if (each.empty()) {
+        return groups::change_members(n.self, {{}, wanted},
+                                      [done](const error& why, auto) { done(why); });
+      }
+      n.self.change_members(each, wanted, [done](const error& why) {
         done(why.code == error_code::unknown_peer ? error{} : why);  // an earlier attempt has won
       });
     };
-    c.insist("changing node " + to_string(change.id) + " in " + group, send, change.id);
-    create_tenant(c, new_tenant(c), {other_than(c, {change.id})});
+    c.insist("changing node " + to_string(change.id) + " in '" + each + "'", send, change.id);
   }
+  // The operator may destroy a node as soon as its removal has completed.
+  if (group.empty() && change.kind == raft::change_kind::remove) {
+    for (const auto& each : c.groups()) {
+      const auto is_without = [&](node_id id) {
+        const auto peers = c.w.members_on(id, each);
+        return !peers.voters.empty() && !peers.contains(change.id);
+      };
+      // Or the disturbance has hit the only node that has applied it.
+      const bool is_down = std::ranges::any_of(
+          c.members, [&](node_id id) { return id != change.id && !c.w.running().contains(id); });
+      require(std::ranges::any_of(c.w.running(), is_without) || is_down,
+              each + " still has a node whose removal has completed");
+    }
+    c.destroy(change.id);
+    c.members.erase(change.id);
+    c.destroyed.erase(change.id);
+  }
+  c.w.pass_until([&] { return c.w.now() >= repaired_at; }, patience);
+  create_tenant(c, new_tenant(c), {other_than(c, {change.id})});
+}
+
+void await_members(cluster& c, const std::string& group, const raft::configuration& wanted) {
+  const auto has_them = [&](node_id id) { return c.w.members_on(id, group) == wanted; };
+  require(c.w.pass_until([&] { return std::ranges::all_of(wanted.members(), has_them); }, patience),
+          group + " does not get its members");
+}
+
+raft::configuration all_voting(const cluster& c) {
+  return raft::make_configuration({c.members.begin(), c.members.end()});
 }
 
 void await_voters(cluster& c) {
-  const auto wanted = raft::make_configuration({c.members.begin(), c.members.end()});
-  for (const auto& group : c.groups()) {
-    const auto has_them = [&](node_id id) { return c.w.members_on(id, group) == wanted; };
-    require(c.w.pass_until([&] { return std::ranges::all_of(c.members, has_them); }, patience),
-            group + " does not get the cluster's members");
-  }
+  for (const auto& group : c.groups()) await_members(c, group, all_voting(c));
 }
 
-/// Without placement, a new node takes the place of an old one.
+void start_new_member(cluster& c, node_id id) {
+  c.members.insert(id);
+  c.joiners.insert(id);
+  c.restart(id, c.wanted);
+}
+
+/// A new node takes the place of an old one, which may be lost.
 void changing_members(cluster& c) {
   const auto added = c.unused_id();
   change_members(c, {raft::change_kind::add_voter, added, world::address_of(added)});
-  c.members.insert(added);
-  c.joiners.insert(added);
-  c.restart(added, c.wanted);
+  start_new_member(c, added);
   if (c.w.below(2) == 0) {
     c.w.pass(c.w.up_to(4 * timeout));
     c.restart(c.w.one_of(c.members), c.wanted);
@@ -382,9 +439,55 @@ void changing_members(cluster& c) {
   const auto removed = c.w.one_of(c.members);
   if (c.w.below(2) == 0) c.w.crash(removed);
   change_members(c, {raft::change_kind::remove, removed, {}});
-  c.members.erase(removed);
   await_voters(c);
-  if (c.w.running().contains(removed)) c.w.crash(removed);
+}
+
+/// A node stays a learner, and one group stays without a voter, whatever fails. Both end with the
+/// next change of that node.
+void pinned_members(cluster& c) {
+  using raft::change_kind;
+  auto usual = all_voting(c);
+  const auto learner = c.unused_id();
+  change_members(c, {change_kind::add_learner, learner, world::address_of(learner)});
+  start_new_member(c, learner);
+  usual.learners = {learner};
+  for (const auto& group : c.groups()) await_members(c, group, usual);
+
+  auto candidates = c.groups();
+  candidates.erase(std::string(codec::directory_group_name));
+  // A pin in the only fixed group would be a change of the cluster.
+  if (c.wanted.processors.size() == 1) candidates.erase(*c.wanted.processors.begin());
+  const auto pinned =
+      *std::next(candidates.begin(), static_cast<int>(c.w.below(candidates.size())));
+  const auto demoted = other_than(c, {learner});
+  change_members(c, {change_kind::add_learner, demoted, {}}, pinned);
+  c.restart(c.w.one_of(c.members), c.wanted);
+  c.w.pass(15 * timeout);
+  const auto alone = placement::with_roles(usual, {{demoted, placement::member_role::learner}});
+  for (const auto& group : c.groups()) await_members(c, group, group == pinned ? alone : usual);
+
+  change_members(c, {change_kind::add_voter, learner, {}});
+  change_members(c, {change_kind::add_voter, demoted, {}});
+  await_voters(c);
+}
+
+/// A node returns with an empty disk, and another one fails while it is being replaced.
+void replaced_disk(cluster& c) {
+  const auto id = c.w.one_of(c.members);
+  destroy_safely(c, id);
+  c.joiners.insert(id);
+  const bool starts_first = c.w.below(2) == 0;
+  c.w.pass(c.w.up_to(4 * timeout) + timeout);
+  if (starts_first) c.start(id);
+  const auto repaired_at = c.w.now() + (8 * timeout);
+  disturb(c, {id});
+  c.insist("member replace " + to_string(id), [id](const node_access& n, const auto& done) {
+    groups::replace_node(n.self, id, {}, done);
+  });
+  c.destroyed.erase(id);
+  c.w.pass_until([&] { return c.w.now() >= repaired_at; }, patience);
+  if (!c.w.running().contains(id)) c.start(id);
+  await_voters(c);
 }
 
 constexpr auto all_incidents = std::to_array<incident>({
@@ -410,6 +513,8 @@ constexpr auto all_incidents = std::to_array<incident>({
     {"rolled_back_node", rolled_back_node, false, fleet_need::any, true, true},
     {"leased_tenant", leased_tenant, false, fleet_need::any, true, false, true},
     {"changing_members", changing_members, false, fleet_need::any, true, true},
+    {"pinned_members", pinned_members, false, fleet_need::any, true, true},
+    {"replaced_disk", replaced_disk, false, fleet_need::any, true, true},
 });
 
 }  // namespace

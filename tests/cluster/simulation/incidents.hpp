@@ -17,7 +17,7 @@ struct incident {
   bool needs_placement = false;
   fleet_need fleet = fleet_need::any;
   bool needs_tenants = false;
-  bool excludes_placement = false;  ///< the cluster then also has a plain processor
+  bool excludes_placement = false;
   bool needs_leases = false;
 };
 

@@ -80,7 +80,6 @@ std::uint64_t run_seed(std::uint64_t seed, const arguments& wanted, std::string&
   }
   c.w.has_lease_reads = either(&incident::needs_leases);
   const bool may_place = !either(&incident::excludes_placement);
-  if (!may_place) c.wanted.processors.insert("orders");
   c.found(either(&incident::needs_placement) || (may_place && c.w.below(4) != 0), has_fleet);
   if (!has_fleet && c.w.below(4) == 0) register_workers(c, "jobs", c.members);
   if (c.wanted.has_tenants) create_tenant(c, "tenant:c", c.members);
