@@ -69,6 +69,12 @@ void monitored_state::reload() {
   });
 }
 
+void monitored_state::note_hook_exception(std::string_view hook, std::string_view what) const {
+  monitor_->note_exception(hook, what);
+  if (!on_hook_exception_) return;
+  on_hook_exception_(std::string(hook).append("() threw an exception: ").append(what));
+}
+
 void monitored_state::record_skip_with(raft::log_index index, std::string actors) {
   const std::scoped_lock lock(guard_);
   digests_.skipping = index;

@@ -8,6 +8,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <vector>
@@ -40,6 +41,13 @@ class monitored_state final : public persistence::group_state,
   }
 
   [[nodiscard]] apply_monitor& monitor() const { return *monitor_; }
+
+  /// Reports it to the monitor, and to the listener, which only a simulation has.
+  void note_hook_exception(std::string_view hook, std::string_view what) const;
+  /// Call it before the processor gets this state.
+  void on_hook_exception(std::function<void(std::string)> listener) {
+    on_hook_exception_ = std::move(listener);
+  }
 
   /// Whether the processor is troupe::timed. A processor in an actor is made in that actor's first
   /// turn, and until then it is `unknown`.
@@ -98,6 +106,7 @@ class monitored_state final : public persistence::group_state,
   std::atomic<bool> has_stopped_{false};
   const std::uint32_t abandoned_at_start_ = monitor_->abandoned_calls();
   persistence::status reloaded_;
+  std::function<void(std::string)> on_hook_exception_;
   std::mutex guard_;
   digests digests_;
 };

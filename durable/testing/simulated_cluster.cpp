@@ -41,6 +41,7 @@ simulated_cluster::simulated_cluster(std::string name, const simulated_program& 
 
 simulated_cluster::~simulated_cluster() {
   events_->close();
+  shards_.clear();  // an actor's last hook may still use the other members of this object
 }
 
 troupe::group simulated_cluster::app_group() {
@@ -78,8 +79,12 @@ time_point simulated_cluster::now() const {
   return first_day + events_->elapsed();
 }
 
-void simulated_cluster::fail(const std::string& what) {
+void simulated_cluster::fail_later(const std::string& what) {
   if (failure_.empty()) failure_ = "seed " + std::to_string(seed_) + ": " + what;
+}
+
+void simulated_cluster::fail(const std::string& what) {
+  fail_later(what);
   if (has_diverged_) throw replica_divergence(failure_);
   throw testing::failure(failure_);
 }

@@ -86,6 +86,8 @@ class simulated_cluster : public std::enable_shared_from_this<simulated_cluster>
 
   /// Throws testing::failure, as does every later run_until().
   [[noreturn]] void fail(const std::string& what);
+  /// Makes only run_until() throw, for code that must not.
+  void fail_later(const std::string& what);
   /// Like fail(), but throws replica_divergence unless the simulation has failed before.
   [[noreturn]] void fail_as_diverged(const std::string& what);
   /// `snapshot` travels with the message if that is an install_snapshot.

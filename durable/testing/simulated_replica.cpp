@@ -84,6 +84,7 @@ void simulated_replica::load(const checkpoint& from) {
   data_ = actors::monitored_state::open(
       state_, std::make_shared<actors::apply_monitor>(cluster_.name(), raft::group_id{}),
       std::make_shared<actors::apply_monitors>());
+  data_->on_hook_exception(std::bind_front(&simulated_cluster::fail_later, &cluster_));
   applied_ = from.point;
   version_ = from.version;
   role_ = {};

@@ -289,6 +289,24 @@ TEST_CASE("a simulation finds a typed actor that is not deterministic, and shows
                     Catch::Contains("the command \"add\" is not deterministic"));
 }
 
+TEST_CASE("an exception from a hook fails a simulation, in an object and in an actor") {
+  struct fragile : cached_counter {
+    [[nodiscard]] std::string group() const override { return "counter"; }
+    void committed() override {
+      if (count == 2) throw std::runtime_error("a bug");
+    }
+  };
+  const auto in_actor = [](plain_actor::pointer self, const replica& own) {
+    return own.behavior(self, std::make_shared<fragile>());
+  };
+  const auto cluster =
+      GENERATE(true, false)
+          ? std::make_unique<simulation>("counter", in_actor)
+          : std::make_unique<simulation>([] { return std::make_shared<fragile>(); });
+  REQUIRE(cluster->propose(""));
+  CHECK_THROWS_WITH(cluster->propose(""), Catch::Contains("committed() threw an exception: a bug"));
+}
+
 TEST_CASE("a simulation rejects an actor that it cannot run") {
   const auto with_thread = [](plain_actor::pointer self, const replica& own) {
     self->spawn<caf::detached + caf::linked>([] { return caf::behavior{[](int /*unused*/) {}}; });
