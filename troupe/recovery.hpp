@@ -1,5 +1,5 @@
-// recovery: backup, restore and rescue for a program that embeds its nodes. troupectl has a node run
-// the same code, with the same files. Independent of HTTP. Link troupe::troupe.
+// recovery: backup, restore and rescue for a program that embeds its nodes. troupectl has a node
+// run the same code, with the same files. Independent of HTTP. Link troupe::troupe.
 //
 // Call a function on any one node. Each blocks until it is done, so it fails with invalid_argument
 // on one of the node's own threads. After node::stop() it fails with shutting_down.

@@ -36,7 +36,7 @@ NOT_TIMED = {
     r"POST /actors/v1$|/start\.": "timed as its calls",
     r"/end-user-tokens$": "reads no data",
     r"/groups/[^/]*/id$|troupectl group id": "reads one row of the directory",
-    r"/copies|/views": "timed as troupectl backup",
+    r"POST /admin/v1/backup$": "timed as troupectl backup",
     r"/(command|query)$|troupectl group (call|query)": "costs what the group's processor does",
     r"login|password|(POST|PUT) .*/auth/users?$|troupectl user add": "takes as long as bcrypt",
     r"DELETE .*/auth/users?$|troupectl user delete": "timed after POST /admin/v1/import/user",
@@ -54,7 +54,7 @@ PROPORTIONAL = (r"/content$|/health/(ready|restore)|readiness|liveness|actuator|
                 r"|/client(/|$)(?!ns|cs)|/search$|/names$|/subscribers|onlyStatus|search=blur"
                 r"|searchDetail|naming/services|/catalog/(service$|instances)|GET .*/ns/service$"
                 r"|GET .*/auth/|DELETE .*/roles\?|troupectl (doctor|group show|service show)"
-                r"|placement|can-stop|/admin/v1/(health|overview)$|/drain$|/rescue$")
+                r"|placement|can-stop|/admin/v1/(health|overview)$|/drain$|/rescue(/plan)?$")
 
 PLACEHOLDERS = {"{app}": "bench", "{type}": "alarm_clock", "{key}": "k1", "{name}": "arm",
                 "{group}": "kv", "{id}": "1",
@@ -144,7 +144,7 @@ def documented_routes() -> Iterator[tuple[str, str]]:
             yield method, "/actors/v1/{app}" + path
         elif path.startswith(("/actors", "/admin", "/console", "/health", "/kv")):
             yield method, path  # the others are accounts, which the Nacos routes include
-            if path.endswith(("/members", "/rescue")):
+            if path.endswith(("/members", "}/rescue")):
                 yield "POST", path
 
 

@@ -30,11 +30,13 @@ class message_stream : public std::enable_shared_from_this<message_stream> {
     call_->on_disconnect([weak = weak_from_this()] {
       if (const auto self = weak.lock()) self->close();
     });
-    show_life();
   }
 
   error send(job_message kind, std::string_view body, const actors::blocking_work& work) {
     std::unique_lock lock(guard_);
+    if (!std::exchange(has_begun_, true)) {
+      call_->post([self = shared_from_this()] { self->show_life(); });
+    }
     while (!is_closed_ && !work.is_stopped() && !paced_.is_stopping()) {
       if (unsent_.size() < unsent_bytes_max) {
         if (kind != job_message::waiting) add(kind, body);  // show_life() sends those
@@ -46,6 +48,7 @@ class message_stream : public std::enable_shared_from_this<message_stream> {
   }
 
   void finish(const error& why) {
+    if (!has_begun_) return call_->respond(answer_of(why));
     const std::lock_guard lock(guard_);
     is_finished_ = true;
     if (why.code != error_code::ok) add(job_message::failure, answer_of(why).body);
@@ -94,6 +97,7 @@ class message_stream : public std::enable_shared_from_this<message_stream> {
   const exchange_ptr call_;
   streamed_response& stream_;  ///< of `call_`, as is the next
   paced_response& paced_;
+  bool has_begun_ = false;  ///< only for the job's thread
   std::mutex guard_;
   std::condition_variable has_space_;
   std::string unsent_;

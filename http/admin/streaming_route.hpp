@@ -19,7 +19,8 @@ namespace troupe::http {
 
 /// Error shutting_down: the client has gone, or the server is stopping.
 using message_sender = std::function<error(groups::job_message kind, std::string_view body)>;
-/// Gets the request's body, and sends `end` itself. Its error becomes the message `failure`.
+/// Gets the request's body, and sends `end` itself. Its error becomes the message `failure`, or
+/// the response if it has sent nothing.
 using streaming_job = std::function<error(const std::string& body, const message_sender& send)>;
 
 /// Responds with overloaded if `work` rejects the job.

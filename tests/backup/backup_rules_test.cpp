@@ -1,4 +1,4 @@
-// The decisions that troupectl and the library share, without a cluster.
+// The decisions of a backup and a rescue, without a cluster.
 #include <catch2/catch.hpp>
 
 #include "backup/rules/backup_contents.hpp"
@@ -117,6 +117,7 @@ TEST_CASE("a backup has the selected groups, with shards first and the groups of
   CHECK(head.unregistered == (selection.empty() ? names{"old"} : names{}));
   CHECK(backup_contents(mixed_cluster(), {"kv", "tenant:c"}).error() ==
         "group tenant:c does not exist");
+  CHECK_THAT(backup_contents(mixed_cluster(), {"shop:1"}).error(), Catch::Contains("is one shard"));
 }
 
 TEST_CASE("a backup without a leader warns unless a majority of the logs has nothing newer") {
@@ -130,6 +131,10 @@ TEST_CASE("a backup without a leader warns unless a majority of the logs has not
        {row{{replica(1, 5, 5), replica(2, 7, 7)}, 1, ""},
         row{{replica(1, 5, 5)}, 0, "too few of its replicas"},
         row{{replica(1, 5, 8), replica(2, 5, 6)}, 0, "log entries 6 to 8"},
+        row{{replica(1, 4, 4), replica(2, 9, 9), replica(3, 9, 12)}, 1, ""},
+        row{{replica(1, 4, 4), replica(2, 9, 10), replica(3, 9, 12)}, 1, "log entries 10 to 10"},
+        row{{replica(2, 9, 9), replica(3, 9, 12)}, 0, "log entries 10 to 12"},
+        row{{replica(1, 7, 7), replica(2, 7, 7), wrong}, 0, ""},
         row{{replica(1, 9, 9), replica(2, 9, 9), wrong}, 0, ""},
         row{{wrong}, 0, "its replicas differ"}}) {
     const auto source = best_source(replicas);
@@ -137,6 +142,22 @@ TEST_CASE("a backup without a leader warns unless a majority of the logs has not
     CHECK(source.warning.substr(0, warning.empty() ? std::string::npos : warning.size()) ==
           warning);
   }
+}
+
+TEST_CASE("a group without a state is left out, with a warning if it may have had one") {
+  using enum group_presence;
+  const seen_replica starting{.node = 1};
+  const seen_replica not_founded{.node = 1, .is_impaired = true};
+  const seen_replica suspended{.node = 2, .applied = 4, .is_impaired = true};
+  const seen_replica in_conflict{.node = 2, .is_wrong = true, .is_impaired = true};
+  const seen_replica only_in_log{.node = 2, .last_command = 3, .is_impaired = true};
+  CHECK(presence_of({starting}, true) == present);
+  CHECK(presence_of({not_founded, suspended}, true) == present);
+  CHECK(presence_of({not_founded}, false) == absent);
+  CHECK(presence_of({}, true) == absent);
+  CHECK(presence_of({}, false) == lost);
+  CHECK(presence_of({not_founded, in_conflict}, true) == lost);
+  CHECK(presence_of({only_in_log}, true) == lost);
 }
 
 TEST_CASE("a job's report counts every group, and names only a few") {
@@ -268,7 +289,20 @@ TEST_CASE("a rescue gives up no node that the operator has not named, and ends a
   CHECK(next_rescue_step(facts, {}, history).why == "tenant:a: no");
 }
 
-TEST_CASE("with placement, the steps of a rescue depend on the options") {
+TEST_CASE("without placement, a rescue ends with the removal of the lost nodes") {
+  survivors facts;
+  rescue_history history;
+  CHECK(next_rescue_step(survivors().healthy(), {}, history).action == done);
+  facts.on_both(directory, quorum_state::lost).on_both("kv", quorum_state::present);
+  history.note(next_rescue_step(facts, {}, history).needs.due, {});
+  facts.replicas = survivors().healthy().replicas;
+  for (auto& replica : facts.replicas) replica.view.applied = raft::log_index{9};
+  CHECK(next_rescue_step(facts, {}, history).action == remove_nodes);
+  history.has_removed = true;
+  CHECK(next_rescue_step(facts, {}, history).action == done);
+}
+
+TEST_CASE("a rescue resumes placement, unless a group still needs one of the options") {
   struct row {
     bool has_unknown;
     bool has_abandoned;
@@ -277,14 +311,12 @@ TEST_CASE("with placement, the steps of a rescue depend on the options") {
   };
   const node_set lost{node_id{3}, node_id{4}, node_id{5}};
   for (const auto& [has_unknown, has_abandoned, decided, after_reset] :
-       {row{false, false, {lost}, {remove_nodes, done}},
-        row{true, false, {lost}, {remove_nodes, done}},
+       {row{false, false, {lost}, {remove_nodes, resume_placement, done}},
+        row{true, false, {lost}, {remove_nodes, needs_adopt}},
         row{false, true, {lost}, {remove_nodes, needs_recreate}},
-        row{false, true, {lost, false, true}, {remove_nodes, done}},
-        row{false, false, {lost, false, false, true}, {remove_nodes, resume_placement}},
-        row{true, false, {lost, false, false, true}, {needs_adopt}},
-        row{false, true, {lost, false, false, true}, {needs_recreate}},
-        row{true, true, {lost, true, true, true}, {remove_nodes, resume_placement}}}) {
+        row{true, true, {lost, true, false}, {remove_nodes, needs_recreate}},
+        row{true, true, {lost, false, true}, {remove_nodes, needs_adopt}},
+        row{true, true, {lost, true, true}, {remove_nodes, resume_placement, done}}}) {
     survivors facts;
     facts.on_both(directory, quorum_state::present).on_both("kv", quorum_state::lost);
     facts.is_placed = true;
@@ -297,9 +329,12 @@ TEST_CASE("with placement, the steps of a rescue depend on the options") {
     facts.replicas = survivors().healthy().replicas;
     CHECK(next_rescue_step(facts, decided, history).action == reset_placement);
     history.has_reset = true;
+    const auto plan = plan_of(facts, decided, assess_rescue(facts, decided, history));
+    history.settled.insert(plan.adopted.begin(), plan.adopted.end());
+    history.settled.insert(plan.recreated.begin(), plan.recreated.end());
     for (const auto action : after_reset) {
       CHECK(next_rescue_step(facts, decided, history).action == action);
-      history.has_removed = true;
+      (action == remove_nodes ? history.has_removed : history.has_resumed) = true;
     }
   }
 }

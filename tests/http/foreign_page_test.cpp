@@ -96,7 +96,7 @@ TEST_CASE("a node's own page and the address bar may watch", "[access]") {
   }
   r.headers = {{"Sec-Fetch-Site", "none"}};
   CHECK_FALSE(http::is_sent_by_foreign_page(r));
-  r.path = "/admin/v1/copies/a";
+  r.path = "/admin/v1/rescue/plan";
   CHECK_FALSE(http::is_sent_by_foreign_page(r));
   r.headers = {{"Sec-Fetch-Site", "cross-site"}};
   CHECK(http::is_sent_by_foreign_page(r));

@@ -66,9 +66,7 @@ class DiscoveryTest(unittest.TestCase):
             wait_until(lambda: node.get_json(f"/admin/v1/groups/{KV}/rescue")["quorum"] == "lost",
                        "no quorum")
         with port_forward(first) as only_first:
-            done = ctl(only_first, "rescue", "--yes", timeout="2")
-        self.assertEqual(done.returncode, 3, done.stderr)
-        self.assertRegex(done.stderr, b"node 2: .*--endpoints")
+            self.assertRegex(ctl(only_first, "rescue").stderr, rb"kv +1, 2 +3, 4, 5 ")
         done = ctl(first.http_address, "rescue", "--yes")
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertRegex(done.stderr, rb"kv +1, 2 +3, 4, 5 ")

@@ -7,6 +7,7 @@ import re
 import shutil
 import unittest
 
+from backup_stream_test import UNBUFFERED_MIB, put_mib, stalled_backup
 from cluster import Cluster
 from ctl import ctl, ctl_json
 from full_disk_test import IN_OWN_NAMESPACE, MOUNT, ballast_of, may_mount
@@ -90,10 +91,10 @@ class EraseTest(unittest.TestCase):
 
     def test_an_old_copy_of_the_data_fails_the_command_until_it_is_gone(self) -> None:
         ctl_json(self.at, "kv", "put", "key", MARKER)
-        copy = final(self.first, "POST", "/admin/v1/groups/kv/copies").json()["copy"]
-        ctl_json(self.at, "kv", "delete", "key")
-        self.assert_incomplete(1, "a backup")
-        final(self.first, "DELETE", f"/admin/v1/copies/{copy}")
+        put_mib(self.first, UNBUFFERED_MIB)
+        with stalled_backup(self.first):
+            ctl_json(self.at, "kv", "delete", "key")
+            self.assert_incomplete(1, "a backup")
         for folder in "state.damaged", "snapshots/left":
             path = self.last.data / folder / "table"
             path.parent.mkdir(parents=True)

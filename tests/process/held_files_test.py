@@ -9,12 +9,10 @@ import json
 import os
 import unittest
 from concurrent import futures
-from unittest import mock
 
 import file_gate
 from cluster import KV, TAKES_NO_SHARE, Cluster
-from ctl import ctl, ctl_json
-from fake_node import FakeNode
+from ctl import ctl_json
 from http_client import DONE
 from waiting import wait_until
 
@@ -79,21 +77,6 @@ def has_deleted(gate, folder):
     return DELETING <= gate.names(folder) and not os.listdir(gate.node.data / folder)
 
 
-class NeverExports(FakeNode):
-    """Passes requests on to a node, but never has an export ready."""
-
-    def __init__(self, node):
-        super().__init__([])
-        self.node = node
-
-    def next_answer(self):
-        method, path, body, _ = self.requests[-1]
-        if "?part=" in path:
-            return 503, b'{"code":"no_leader","message":"still being exported","retriable":true}'
-        answer = ask(self.node, method, path, body)
-        return answer.status, answer.body
-
-
 class HeldFilesTest(unittest.TestCase):
     def start(self, size):
         self.pool = self.enterContext(futures.ThreadPoolExecutor())
@@ -152,16 +135,6 @@ class HeldFilesTest(unittest.TestCase):
         with file_gate.Gate(node, lambda one: one.path.startswith("log") and is_held(one)) as gate:
             wait_until(lambda: self.write_and_compact(gate, 16) or gate.passed, "a deleted segment")
         self.assertEqual({"unlink", "close"}, gate.names("log", "snapshotter"))
-
-    def test_a_backup_gives_up_on_an_export_that_never_finishes(self):
-        node, = self.start(1)
-        self.write(node, write_key)
-        fast_clock = {"LD_PRELOAD": file_gate.library_of("long_sleeps", node.directory)}
-        with NeverExports(node) as stuck, mock.patch.dict(os.environ, fast_clock):
-            done = ctl(stuck.address, "backup", node.directory / "b")
-        self.assertIn(b"did not finish its export", done.stderr)
-        self.assertNotEqual(done.returncode, 0)
-        self.assertEqual([], list(node.directory.glob("b*")))
 
     def test_a_snapshot_is_exported_sent_and_deleted(self):
         leader, _, behind = self.start_with_one_behind()

@@ -141,11 +141,11 @@ class HttpLimitsTest(LimitsCase):
         most = '{"voters":[' + "1," * 131_070 + "1]}"
         for method, path in [
                 ("POST", "placement/enable"), ("PUT", "nodes/7"), ("POST", "groups/kv/move"),
-                ("POST", "rescue/pause"), ("POST", "groups/kv/members"), ("POST", "restore"),
-                ("POST", "groups/kv/transfer"), ("POST", "groups/kv/skip"),
-                ("POST", "rescue/command")]:
+                ("POST", "rescue"), ("POST", "groups/kv/members"), ("POST", "restore"),
+                ("POST", "groups/kv/transfer"), ("POST", "groups/kv/skip")]:
             for body, status in (most, 400), (most.replace("[", "[1,"), 413):
                 self.ask(method, "/admin/v1/" + path, body, status=status)
+        self.ask("POST", "/admin/v1/rescue/command", most.replace("[", "[1,"), status=413)
         for size, status in (4 * MIB, 400), (4 * MIB + 1, 413):
             self.ask("POST", "/admin/v1/restore", '"'.ljust(size - 1, ",") + '"', status=status)
         self.ask("PUT", "/nacos/v2/core/cluster/node/list", "[" * MIB, status=413)

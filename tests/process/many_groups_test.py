@@ -16,7 +16,7 @@ from kinds_test import GROUPS, KindsCase
 from programs import program
 from sign_ups import SignUps
 from waiting import PATIENCE_S, wait_until
-from worker_operations_test import final, register
+from worker_operations_test import final
 
 XXH3 = ctypes.CDLL("libxxhash.so.0").XXH3_64bits
 XXH3.restype, XXH3.argtypes = ctypes.c_uint64, (ctypes.c_char_p, ctypes.c_size_t)
@@ -304,8 +304,6 @@ class LostNodes(ManyGroupsCase):
                         node.kill()
                     rescued = ctl_json(survivor.http_address, "rescue", "--yes")
                     self.assertEqual(rescued["outcomes"]["failed"], 0)
-                    if placed:
-                        self.ctl(cluster, "placement", "resume")
                 tenants.await_steps(12)
             self.assert_notes(survivor, names)
             cluster.kill_all()
@@ -400,86 +398,6 @@ class Files(ManyGroupsCase):
         final(node, *deposit)
         self.ctl(cluster, "restore", path, "--replace")
         self.assertEqual(final(node, *deposit).json(), 10)
-
-
-class CommandAndLibrary(ManyGroupsCase):
-    """troupectl and troupe/recovery.hpp must make the same decisions."""
-
-    groups = ("notes", "sums:0", "sums:1", "crm:0", "crm:1", "tenant:00", "tenant:01")
-
-    def mixed_cluster(self, placed):
-        cluster = self.enterContext(Cluster(3))
-        for node in cluster.nodes:
-            node.program, node.prefix = program("recovery_server"), ["env", "WITH_OLD=1"]
-        cluster.start()
-        self.fill(cluster, 2)
-        register(cluster.nodes[0], "crm", shards=2)
-        for key in "abcd":
-            final(cluster.nodes[0], "POST", f"/actors/v1/sums/counter/{key}/add", {"by": 1})
-        for node in cluster.nodes:
-            node.terminate()
-            node.prefix = []
-            node.start()
-            cluster.wait_ready()
-        if placed:
-            self.ctl(cluster, "placement", "enable")
-        return cluster
-
-    @staticmethod
-    def by_library(node, job, body):
-        return request(node, "POST", f"/library/{job}", body).body.decode()
-
-    @staticmethod
-    def contents(path):
-        """The head without its time, and each group's hash and ID. Holds change the shards."""
-        head, *frames = frames_of(path)
-        names = [name_in(body) for kind, body in frames if kind == b"g"]
-        ends = [body for kind, body in frames if kind == b"e"]
-        ids = [body[-9:] for kind, body in frames if kind == b"g"]
-        return head[1][8:], [(name, end[:8] if name.startswith(("sums:", "crm:")) else end + its_id)
-                             for name, end, its_id in zip(names, ends, ids)]
-
-    def test_both_save_the_same_groups(self):
-        cluster = self.mixed_cluster(placed=False)
-        first, other = (str(pathlib.Path(cluster.directory) / name) for name in "ab")
-        for lost in (None, cluster.nodes[2]):
-            if lost:
-                lost.kill()
-            done = ctl(self.endpoints(cluster.running()), "backup", first)
-            said = self.by_library(cluster.nodes[0], "backup", other)
-            self.assertEqual(done.returncode, 3 if said else 0, (said, done.stderr))
-            ending = ".incomplete" if said else ""
-            contents = self.contents(other + ending)
-            self.assertEqual(self.contents(first + ending), contents)
-            self.assertLessEqual({*self.groups, "old"}, dict(contents[1]).keys())
-
-    def test_both_rescue_the_same_groups(self):
-        for placed in (False, True):
-            results = []
-            for uses_library in (False, True):
-                cluster = self.mixed_cluster(placed)
-                survivor, *others = cluster.nodes
-                for name in ("tenant:00", "tenant:01"):
-                    self.assert_notes(survivor, [name])
-                wait_until(lambda: ctl(survivor.http_address, "group", "remove", "old").returncode
-                           == 0, "the removal of the unregistered group")
-                for node in others:
-                    node.kill()
-                if uses_library:
-                    self.assertEqual(self.by_library(survivor, "rescue", "2 3"), "")
-                else:
-                    self.ctl(cluster, "rescue", "--yes")
-                mode = survivor.get_json("/admin/v1/placement")["mode"]
-                self.assertEqual(mode, "disabled" if not placed else
-                                 "running" if uses_library else "paused")  # as released
-                self.assert_notes(survivor, ["tenant:00", "tenant:01"])
-                groups = survivor.get_json("/admin/v1/groups")["groups"]
-                results.append({group["name"]: [(m["id"], m["voter"]) for m in group["members"]]
-                                for group in groups})
-                cluster.kill_all()
-            self.assertEqual(results[0], results[1])
-            for name in self.groups:
-                self.assertEqual(results[0][name], [(1, True)])
 
 
 if __name__ == "__main__":

@@ -250,6 +250,50 @@ class RescueTest(unittest.TestCase):
         self.assertIn("nothing to do", self.rescue())
         self.assert_voters(left, *lost)
 
+    def test_a_node_carries_out_only_the_plan_that_still_holds(self):
+        left, second, *lost = self.begin(5)
+        self.put("before", left)
+        self.lose(*lost)
+        client = left.client()
+        self.addCleanup(client.close)
+
+        def plan_without(*nodes):
+            def plan():
+                shown = left.get_json("/admin/v1/rescue/plan") or {}
+                return shown.get("lost") == [node.id for node in nodes] and shown["plan"]
+
+            return json.dumps({"plan": wait_until(plan, "the plan")})
+
+        stale = plan_without(*lost)
+        self.lose(second)
+        current = plan_without(second, *lost)
+        self.assertEqual(client.request("POST", "/admin/v1/rescue", stale).json()["code"],
+                         "refused")
+        self.assertEqual(client.request("POST", "/admin/v1/rescue", "{}").status, 400)
+        self.assertNotIn("rescued after entry", left.log.read_text())
+        self.assertEqual(client.request("POST", "/admin/v1/rescue", current).status, 200)
+        self.assert_voters(left)
+        self.assert_has("before", left)
+        self.assertEqual(client.request("POST", "/admin/v1/rescue", current).json()["code"],
+                         "refused")
+
+    def test_a_node_that_is_cut_off_is_neither_rescued_nor_the_source_of_a_backup(self):
+        if reason := network.why_not():
+            self.skipTest(reason)
+        paths = self.enterContext(network.Network(3))
+        self.enterContext(paths.hub.entered())
+        self.cluster = self.enterContext(Cluster(3, ("--insecure-listen",), paths.homes))
+        self.cluster.start()
+        self.token = []
+        alone, *others = self.cluster.nodes
+        for node in others:
+            paths.cut(alone.id, node.id)
+        self.await_loss(alone)
+        self.put("late", others[0])
+        self.ask("backup", f"{self.cluster.directory}/backup")
+        ctl(self.cluster.endpoints(), "rescue", "--yes", timeout="2")
+        self.assertNotIn("rescued after entry", alone.log.read_text())
+
     def test_an_administrator_signs_in_and_rescues_a_node_that_started_alone(self):
         left, *lost = self.begin(flags=AUTH)
         self.ask("user", "first-admin", stdin=b"secret")

@@ -61,8 +61,6 @@ class ShardedBackupTest(unittest.TestCase):
         self.assertNotIn("cluster:directory", [group["group"] for group in saved["groups"]])
         self.assert_exact(old.nodes[0], total)
         self.assert_rejected(old, "backup", "--group", "bank:3", file, why="use --group bank")
-        self.assertIn("troupectl of this release",
-                      str(send(old.nodes[0], "POST", "/admin/v1/groups/bank:3/copies").body))
         old.kill_all()
 
         new = self.begin(4, shards=16, is_placed=True)
@@ -243,7 +241,8 @@ class ShardedBackupTest(unittest.TestCase):
                         (node.http_host, node.http_port), PATIENCE_S) as server:
                     request = tool.recv(65536)
                     server.sendall(request)
-                    if request.startswith(b"POST /admin/v1/apps/bank/views"):
+                    if request.startswith(b"POST /admin/v1/backup"):
+                        server.recv(1)
                         run.kill()
                         run.wait()
                         break
@@ -255,7 +254,7 @@ class ShardedBackupTest(unittest.TestCase):
         self.assert_exact(node, total)
         cluster.ctl("backup", file)
 
-    def test_a_backup_fails_and_deliveries_resume_if_its_node_is_killed_during_the_hold(self):
+    def test_a_backup_goes_on_and_deliveries_resume_if_its_node_is_killed_during_the_hold(self):
         cluster = self.enterContext(ShardedCluster(3, 2, flags=["--disk-stall-max-ms", "0"]))
         killed, *others = cluster.nodes
         for node in others:
@@ -274,16 +273,16 @@ class ShardedBackupTest(unittest.TestCase):
         with contextlib.ExitStack() as gates:
             for node in others:
                 gates.enter_context(file_gate.Gate(node, lambda one: one.path.startswith("log")))
-            run = self.enterContext(start_ctl(killed.http_address, "backup", file,
-                                              stderr=subprocess.PIPE))
+            run = self.enterContext(start_ctl(cluster.endpoints(), "--timeout", str(PATIENCE_S),
+                                              "backup", file, stderr=subprocess.PIPE))
             self.addCleanup(run.kill)
             wait_until(lambda: all(now > then for now, then in zip(log_ends(others), before)),
                        "the hold in both shards")
             killed.kill()
         count = bank.transfer_between_all(others[0])
-        self.assertIn(b"app bank was not saved", run.communicate(timeout=PATIENCE_S)[1])
-        self.assertEqual(run.returncode, 3)
-        self.assertEqual(list(file.parent.glob("backup*")), [])
+        errors = run.communicate(timeout=PATIENCE_S)[1]
+        self.assertEqual(run.returncode, 0, errors)
+        self.assertEqual(list(file.parent.glob("backup*")), [file])
         self.assertEqual(self.assert_exact(others[0], total), count)
         cluster.ctl("backup", file)
 

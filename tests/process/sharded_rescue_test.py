@@ -103,11 +103,10 @@ class ShardedRescueTest(unittest.TestCase):
         wait_until(lambda: rescue_view(behind, DIRECTORY).get("reached") == [1, 2, 3], "links")
 
         with port_forward(first) as only_first:
-            self.assertIn(b"add it to --endpoints",
-                          cluster.try_ctl("rescue", "--yes", at=only_first, timeout="1").stderr)
-        done = cluster.try_ctl("rescue", "--yes")
+            done = cluster.try_ctl("rescue", "--yes", at=only_first)
         self.assertEqual(done.returncode, 1, done.stderr)
         self.assertRegex(done.stderr.decode(), "except bank:2.*--recreate-empty")
+        self.assertEqual(cluster.placement()["mode"], "paused")
         cluster.ctl("kv", "put", "key", "value")
         done = cluster.try_ctl("backup", file, timeout="2")
         self.assertEqual(done.returncode, 3, done.stderr)
@@ -115,10 +114,12 @@ class ShardedRescueTest(unittest.TestCase):
 
         self.assertEqual(cluster.ctl_json("rescue", "--yes", "--recreate-empty")["recreated"],
                          ["bank:2"])
-        shown = cluster.wait_converged()
-        self.assertEqual((shown["mode"], self.node_ids(cluster)), ("paused", [1, 2, 3]))
+        shown = cluster.wait_converged(lambda now: all(g["voters"] == [1, 2, 3]
+                                                       for g in now["groups"]))
+        self.assertEqual((shown["mode"], self.node_ids(cluster)), ("running", [1, 2, 3]))
         wait_until(lambda: first.group("bank:2")["applied"] > issued + 1_000_000,
                    "the recreated shard is beyond the indexes of the lost one")
+        cluster.ctl("placement", "pause")
         done = cluster.try_ctl("rescue")
         self.assertIn(b"nothing to do", done.stdout)
         self.assertIn(b"placement resume", done.stderr)
@@ -129,8 +130,6 @@ class ShardedRescueTest(unittest.TestCase):
         after = bank.audit(first)
         self.assertEqual(after["received"] - before["received"], count)
         self.assertGreater(bank.status(first)["channel_gaps"], 0)
-        cluster.ctl("placement", "resume")
-        cluster.wait_converged(lambda now: all(g["voters"] == [1, 2, 3] for g in now["groups"]))
 
     def test_a_recreated_shard_repeats_no_index_although_the_directory_needed_no_rescue(self):
         cluster = self.enterContext(ShardedCluster(6, shards=2))
@@ -200,6 +199,7 @@ class ShardedRescueTest(unittest.TestCase):
 
         result = cluster.ctl_json("rescue", "--yes")
         self.assertEqual((result["unknown"], result["adopted"]), (["bank:0", "bank:1"], []))
+        self.assertEqual(cluster.placement()["mode"], "paused")
         done = cluster.try_ctl("backup", file)
         self.assertEqual(done.returncode, 1, done.stderr)
         self.assertIn(b"rescue --adopt", done.stderr)
@@ -211,7 +211,6 @@ class ShardedRescueTest(unittest.TestCase):
         self.assertEqual(cluster.ctl_json("backup", file)["apps"][0]["shards"], 2)
         cluster.env["BANK_SHARDS"] = 2
         cluster.join()
-        cluster.ctl("placement", "resume")
         cluster.wait_converged(lambda now: all(g["voters"] == [1, 2, 5] for g in now["groups"]))
         count = bank.transfer_between_all(cluster.node(1))
         sums = bank.audit(cluster.node(1))

@@ -143,7 +143,12 @@ class UnregisteredTest(unittest.TestCase):
         self.assertEqual(saved["unregistered"], [GROUP])
         self.assertNotIn("incomplete", saved)
         with port_forward(cluster.nodes[0]) as only_first:
-            self.assert_incomplete(only_first)
+            self.assertNotIn("incomplete", ctl_json(only_first, "backup", self.file))
+        for node in cluster.nodes[1:]:
+            node.kill()
+        done = ctl(cluster.endpoints(), "backup", "--group", GROUP, self.file)
+        self.assertEqual(done.returncode, 3, done.stderr)
+        self.assertIn(b"too few of its replicas respond", done.stderr)
 
         new = self.start(1, has_processor=False)
         for _ in range(2):  # the second run only compares

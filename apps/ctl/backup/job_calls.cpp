@@ -76,7 +76,7 @@ raft::expected<std::string, failure> call_job(const session& s, const std::strin
     request.headers.emplace_back("Content-Type", "application/json");
     request.on_body = [&](std::string_view bytes) { return reader.feed(bytes, visit); };
   }
-  // A node at work sends a message twice a second, and needs about that for a plan.
+  // A node at work sends a message twice a second, and a plan may wait a second for the directory.
   const auto answer = s.client.ask(endpoint, request, s.client.timeout() + std::chrono::seconds{2});
   if (result && *result) return std::string();
   if (result) return raft::unexpected(result->error());
