@@ -55,11 +55,14 @@ class role_change : public std::enable_shared_from_this<role_change> {
       : via_(via), asked_(std::move(asked)), done_(std::move(done)) {}
 
   void start() {
-    if (!nodes().founding_of(placement::directory_group).is_founded) return before_take_over();
-    via_.cluster->catch_up([self = shared_from_this()](const error& why) {
+    const bool has_directory = nodes().founding_of(placement::directory_group).is_founded;
+    const auto go_on = [self = shared_from_this(), has_directory](const error& why) {
+      if (!has_directory && why.code != error_code::shutting_down) return self->before_take_over();
       if (why.code != error_code::ok) return self->finish(self->has_left() ? error{} : why);
       self->on_keeper([self] { self->read(); });
-    });
+    };
+    // Without a directory, the read only shows whether this node is stopping.
+    via_.cluster->catch_up(go_on, has_directory ? query_options{}.timeout : via_.facts->tick);
   }
 
  private:

@@ -98,7 +98,8 @@ class Member(unittest.TestCase):
         self.assertEqual(said, "kv: nothing to do\n")
 
     def test_a_refusal_is_final(self):
-        said, posted = self.run_ctl([GROUPS, error(422, "refused")], "member", "demote", "1", code=1)
+        said, posted = self.run_ctl([GROUPS, error(422, "refused")], "member", "demote", "1",
+                                    code=1)
         self.assertEqual((said, len(posted)), ("", 1))
 
     def test_a_node_of_the_previous_release_is_named_as_the_cause(self):
