@@ -58,8 +58,9 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
       : abstract_coordinator(system),
         io_(io),
         threads_(threads),
-        processors_(threads, [this](caf::resumable* actor) { return run_processor(*actor); }),
-        blocking_(std::numeric_limits<std::size_t>::max(),
+        processors_(threads, threads,
+                    [this](caf::resumable* actor) { return run_processor(*actor); }),
+        blocking_(std::numeric_limits<std::size_t>::max(), threads,
                   [this](caf::resumable* actor) { return run_processor(*actor); }) {}
 
   void start() override {

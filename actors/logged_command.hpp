@@ -2,6 +2,8 @@
 // `data` for the processor. Independent of what the command means.
 #pragma once
 
+#include <utility>
+
 #include "codec/group_level.hpp"
 #include "raft/entry.hpp"
 #include "troupe/processor.hpp"
@@ -9,9 +11,13 @@
 namespace troupe::actors {
 
 struct logged_command : command {
-  /// session: `data` starts with a session header. timed: it starts with the time.
-  raft::entry_type type = raft::entry_type::data;
-  codec::group_level level = codec::newest_group_level;  ///< see codec/applied_level.hpp
+  /// It takes no plain command alone, which would lose the other two fields.
+  logged_command(command wrapped, raft::entry_type its_type,
+                 codec::group_level its_level = codec::newest_group_level)
+      : command(std::move(wrapped)), type(its_type), level(its_level) {}
+
+  raft::entry_type type;     ///< session: `data` starts with a session header; timed: with the time
+  codec::group_level level;  ///< see codec/applied_level.hpp
 };
 
 }  // namespace troupe::actors

@@ -49,7 +49,8 @@ void test_replica::advance(std::chrono::milliseconds time) {
 reply test_replica::commit(const command& entry) {
   const auto write = state_->begin();
   auto replied = actors::apply_command(
-      {entry}, *write, [&](const command& c, state_batch& data) { return calls_->apply(c, data); });
+      {entry, raft::entry_type::data}, *write,
+      [&](const command& c, state_batch& data) { return calls_->apply(c, data); });
   if (const auto stored = write->commit({entry.index, entry.term, {}}); !stored.ok()) {
     throw std::runtime_error(stored.message());
   }

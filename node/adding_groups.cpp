@@ -12,6 +12,13 @@
 #include "troupe/caf.hpp"
 
 namespace troupe {
+namespace {
+
+error name_is_reserved(const std::string& name) {
+  return {error_code::invalid_argument, "group name '" + name + "' is reserved", {}};
+}
+
+}  // namespace
 
 error node::internals::add(kind_definition defined, adds what) {
   const auto name = defined.name;
@@ -29,7 +36,7 @@ error node::internals::add(kind_definition defined, adds what) {
   };
 
   if (what == adds::one_group) {
-    if (name == codec::directory_group_name) return invalid("has a reserved name");
+    if (name == codec::directory_group_name) return name_is_reserved(name);
     auto spec = make_group({name, codec::group_id_of(name)});
     return spec.make_processor ? add(std::move(spec)) : invalid("has no processor");
   }
@@ -56,6 +63,7 @@ error node::internals::add(kind_definition defined, adds what) {
 
 error node::add(std::shared_ptr<processor> p, bool needed) {
   auto name = p->group();
+  if (name == codec::directory_group_name) return name_is_reserved(name);
   if (!needed && !groups::is_used_by_program(*internals_, name)) {
     const std::scoped_lock lock(internals_->calls_guard);
     internals_->dispensable.insert(name);

@@ -105,7 +105,8 @@ class replica {
 
   /// Returns the actor's behavior: `handlers` for its own messages, and handlers that pass
   /// commands, queries and hooks to `served`. All of them run in this actor, so they may share data
-  /// without a lock. The exception is a query for which query_may_scan() is true.
+  /// without a lock. The exception is a query for which query_may_scan() is true. It may outlive
+  /// the actor, so neither it nor that processor's destructor may use `self`.
   ///
   /// The processor's options hold as they do for node::add(), and may_block() and never_blocks also
   /// describe `handlers`. Its group() is not used. Call it once.

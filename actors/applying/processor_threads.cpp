@@ -61,7 +61,7 @@ void processor_threads::work(std::unique_lock<std::mutex>& lock) {
   ++workers_;
   while (!is_stopped_) {
     if (waiting_.empty()) {
-      if (idle_ >= usual_) break;
+      if (idle_ >= idle_max_) break;
       ++idle_;
       for_workers_.wait(lock, [this] { return is_stopped_ || !waiting_.empty(); });
       --idle_;

@@ -28,8 +28,9 @@ class processor_threads {
   /// Gives the job one turn. True: it has more to do.
   using runner = std::function<bool(job)>;
 
-  /// `usual` threads work while none of them is held.
-  processor_threads(std::size_t usual, runner run) : usual_(usual), run_(std::move(run)) {}
+  /// `usual` threads work while none of them is held, and at most `idle_max` stay without a job.
+  processor_threads(std::size_t usual, std::size_t idle_max, runner run)
+      : usual_(usual), idle_max_(idle_max), run_(std::move(run)) {}
   ~processor_threads() { stop(); }
   processor_threads(const processor_threads&) = delete;
   processor_threads& operator=(const processor_threads&) = delete;
@@ -49,6 +50,7 @@ class processor_threads {
   void work(std::unique_lock<std::mutex>& lock);
 
   const std::size_t usual_;
+  const std::size_t idle_max_;
   const runner run_;
   std::mutex guard_;
   std::condition_variable for_workers_;

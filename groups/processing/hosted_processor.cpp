@@ -105,9 +105,9 @@ void hosted_processor::run_hook(const char* name, const Hook& hook) const {
   } catch (const load_cancelled&) {
     actors::log_debug("loading a processor was cancelled because its replica exited");
   } catch (const std::exception& e) {
-    data_->monitor().note_exception(name, e.what());
+    data_->note_hook_exception(name, e.what());
   } catch (...) {
-    data_->monitor().note_exception(name, "not a std::exception");
+    data_->note_hook_exception(name, "not a std::exception");
   }
 }
 

@@ -31,8 +31,9 @@ struct replica {
   /// Writes a key, then calls `then`.
   reply apply(const std::function<void()>& then) {
     return actors::apply_command(
-        {{raft::log_index{++last}, raft::term{1}, raft::bytes(std::string("grow"))}}, *write,
-        [&](const command&, persistence::state_batch& batch) {
+        {{raft::log_index{++last}, raft::term{1}, raft::bytes(std::string("grow"))},
+         raft::entry_type::data},
+        *write, [&](const command&, persistence::state_batch& batch) {
           batch.put("key " + std::to_string(last), "there");
           then();
           return reply::ok();

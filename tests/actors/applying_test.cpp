@@ -53,7 +53,8 @@ std::uint64_t digest_after(const batches& all,
     const auto write = actors::monitored_state::of(stored)->begin();
     for (const auto& text : batch) {
       index = next(index);
-      actors::apply_command({{index, raft::term{1}, raft::bytes(text)}}, *write, write_words);
+      actors::apply_command({{index, raft::term{1}, raft::bytes(text)}, raft::entry_type::data},
+                            *write, write_words);
     }
     REQUIRE(write->commit({index, raft::term{1}, {}}).ok());
   }
@@ -258,7 +259,7 @@ TEST_CASE("a job for processors runs although more jobs hang than there are usua
   const auto released = last_ran.get_future().share();
   std::atomic<int> begun = 0;
   std::atomic<int> timed_out = 0;
-  actors::processor_threads threads(1, [&](auto) {
+  actors::processor_threads threads(1, 1, [&](auto) {
     if (++begun == 4) last_ran.set_value();
     timed_out += released.wait_for(std::chrono::minutes(1)) == std::future_status::ready ? 0 : 1;
     return false;

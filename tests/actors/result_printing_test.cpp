@@ -26,8 +26,7 @@ TEST_CASE("reading the value of an error names it, except in a command below lev
   const outcome<std::string> failed = reject("sold out");
   const auto text_at = [&](feature_level level) {
     persistence::memory_state state;
-    actors::logged_command entry{};
-    entry.level = level;
+    const actors::logged_command entry({}, raft::entry_type::data, level);
     const auto read = [&](const command&, state_batch&) { return reply::ok(*failed); };
     return actors::apply_command(entry, *state.begin(), read).error;
   };

@@ -86,7 +86,8 @@ struct host_rig {
     actors::apply_batch batch;
     batch.data = state;
     for (const auto& text : texts) {
-      batch.commands.push_back({{raft::log_index{++last}, raft::term{1}, raft::bytes(text)}});
+      batch.commands.push_back(
+          {{raft::log_index{++last}, raft::term{1}, raft::bytes(text)}, raft::entry_type::data});
     }
     batch.last = raft::log_index{last};
     auto heard = std::make_shared<std::optional<actors::apply_done>>();
