@@ -75,7 +75,8 @@ class backup_saver {
   error note_directory(bool is_current) {
     const bool is_needed =
         order_.selection.empty() || std::ranges::any_of(head_.apps, &codec::backup_app::is_kind);
-    if (is_current || !is_needed) return {};
+    const bool has_no_apps = !has_directory(node_) && !head_.groups.empty();
+    if (is_current || !is_needed || has_no_apps) return {};
     return send_note(
         {std::string(codec::directory_group_name), std::string(stale_directory_warning)});
   }

@@ -29,7 +29,12 @@ std::map<raft::group_id, group_status> local_statuses(node& on,
   return all;
 }
 
+bool has_directory(node& from) {
+  return from.inside().facts->nodes->founding_of(placement::directory_group).is_founded;
+}
+
 bool reaches_directory(node& from) {
+  if (!has_directory(from)) return false;
   const auto peers = from.inside().facts->nodes->configuration_of(placement::directory_group);
   const auto reached = reached_nodes(from);
   auto away = peers.members();

@@ -23,6 +23,8 @@ std::vector<raft::node_id> reached_nodes(node& from);
 std::map<raft::group_id, group_status> local_statuses(node& on,
                                                       const std::vector<raft::group_id>& groups);
 
+/// False on a node that has yet to join, and in a cluster that 0.6.0 began without all its members.
+bool has_directory(node& from);
 /// Whether this node reaches a majority of the directory's voters.
 bool reaches_directory(node& from);
 
