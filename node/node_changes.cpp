@@ -62,7 +62,8 @@ struct member_change_run {
 
   void step() const {
     groups::change_members(*via, asked, [run = *this](error why, auto progress) mutable {
-      run.asked.is_resumed = run.asked.is_resumed || progress != groups::change_progress::none;
+      run.asked.is_resumed = run.asked.is_resumed || why.code == error_code::outcome_unknown ||
+                             progress != groups::change_progress::none;
       run.go_on(std::move(why));
     });
   }

@@ -7,6 +7,7 @@
 
 #include "cluster/directory/cluster_directory.hpp"
 #include "cluster/placement/wording.hpp"
+#include "codec/feature.hpp"
 #include "codec/same_address.hpp"
 #include "groups/peers/next_book.hpp"
 #include "node/node_internals.hpp"
@@ -80,6 +81,9 @@ class node_change : public std::enable_shared_from_this<node_change> {
     if (is_running || is_being_added) return add();
     if (rejects_address()) return;
     if (is_placed()) return remove_record();
+    // During an upgrade it could be removed, but not added again: add() says so.
+    const auto level = std::max(nodes().agreed(), nodes().connected_level(facts_->level_max));
+    if (!supports(level, codec::feature::assigned_roles)) return add();
     remove_member([self = shared_from_this()](const error& why) {
       why.code == error_code::ok ? self->report_leaving() : self->done_(why);
     });

@@ -42,6 +42,11 @@ std::optional<placement::group_record> reconciler::desired() const {
   cluster_->read([&](const placement::directory& state) {
     const auto* group = placement::lookup(state.groups, spec_.id);
     if (group != nullptr && is_reconciled(state, *group)) found = *group;
+    if (!found || !state.roles || spec_.id != placement::directory_group) return;
+    // An addition that ended before the node's address was known must not hold up other changes.
+    std::erase_if(found->desired.learners, [&](raft::node_id id) {
+      return !state.nodes.at(id).has_registered() && !facts_->nodes->contains(id);
+    });
   });
   return found;
 }

@@ -114,10 +114,7 @@ void take_over_if_uniform(const placement::directory& state, const actual_groups
 
 void remove_leaving_nodes(const placement::directory& state, correction_list& commands) {
   for (const auto& [id, node] : state.nodes) {
-    const auto may_vote = [&](const auto& group) {
-      return placement::has(group.second.possible_voters, id) && state.is_run(group.second);
-    };
-    if (node.is_draining && std::ranges::none_of(state.groups, may_vote)) {
+    if (node.is_draining && !state.awaits_leaving(id)) {
       commands.emplace_back(placement::remove_node{id});
     }
   }

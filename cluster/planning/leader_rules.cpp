@@ -89,17 +89,25 @@ leader_plan plan_leaders(const cluster_reports& reports) {
   in_turn.reserve(reports.groups.size());
   for (const auto& [id, led] : reports.groups) in_turn.push_back(id);
   std::ranges::sort(in_turn, std::greater{});
-  std::map<raft::node_id, std::uint32_t> received;
   for (const auto group : in_turn) {
     const auto& led = reports.groups.at(group);
     auto to = claimant_of(reports, group, led);
     std::erase(out.served, to);
     if (!placement::has(led.caught_up, to)) to = better_leader_of(reports, group, led);
     if (to.is_none() || led.peers.is_joint()) continue;
-    if (++received[to] > placement::transfers_per_node_max) continue;
     out.transfers.push_back({group, led.leader, to, placement::transfer_reason::leader_count});
   }
   return out;
+}
+
+std::vector<placement::leader_transfer> take_batch(std::vector<placement::leader_transfer>& all) {
+  std::vector<placement::leader_transfer> batch;
+  std::map<raft::node_id, std::uint32_t> received;
+  for (const auto& transfer : std::exchange(all, {})) {
+    (++received[transfer.to] <= placement::transfers_per_node_max ? batch : all)
+        .push_back(transfer);
+  }
+  return batch;
 }
 
 }  // namespace troupe::groups

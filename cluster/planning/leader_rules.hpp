@@ -20,5 +20,7 @@ struct leader_plan {
 bool has_leader_wishes(const placement::cluster_reports& reports);
 
 leader_plan plan_leaders(const placement::cluster_reports& reports);
+/// Removes and returns the transfers to make at once.
+std::vector<placement::leader_transfer> take_batch(std::vector<placement::leader_transfer>& all);
 
 }  // namespace troupe::groups

@@ -40,7 +40,19 @@ member_step taking_over(const placement::directory& state,
     if (id == placement::directory_group && peers != led->peers) return step;
     if (!peers.voters.empty()) all.actual[id] = std::move(peers);
   }
-  if (all.actual.contains(placement::directory_group)) step.command = std::move(all);
+  const auto* own = placement::lookup(all.actual, placement::directory_group);
+  if (own == nullptr) return step;
+  // A restore leaves one voter for a while. An operator who demotes voters passes through two.
+  for (auto& [id, peers] : all.actual) {
+    if (peers.voters.size() > 1 || own->voters.size() <= 2 ||
+        !std::ranges::includes(peers.members(), own->voters)) {
+      continue;
+    }
+    for (const auto voter : own->voters) {
+      peers = placement::with_roles(peers, {{voter, member_role::voter}});
+    }
+  }
+  step.command = std::move(all);
   return step;
 }
 
@@ -138,7 +150,12 @@ class role_rules {
   [[nodiscard]] bool has_roles(const group_record* group) const {
     return std::ranges::all_of(roles_, [&](const auto& each) {
       const auto role = state_.role_of(each.first, group);
+      // The promotion is a change of all groups, which ends the pin of a placed one.
+      const bool is_learner_now = scope_ != nullptr && scope_->is_placed() &&
+                                  state_.role_of(each.first, nullptr) == member_role::joining;
       return role == each.second ||
+             (role == member_role::joining && each.second == member_role::learner &&
+              is_learner_now) ||
              (role == member_role::voter && each.second == member_role::joining);
     });
   }
@@ -190,14 +207,29 @@ class role_rules {
       return ending_in(error_code::refused, describe(tried.error(), state_));
     }
     for (const auto& [id, group] : after.groups) {
-      if (group.generation != trial.position || !after.is_run(group)) continue;
-      auto why = obstacle(state_.groups.at(id), group.desired);
+      const auto& before = state_.groups.at(id);
+      if (!state_.is_run(before) || (group.generation != trial.position && after.is_run(group))) {
+        continue;
+      }
+      auto why = after.is_run(group) ? obstacle(before, group.desired) : abandonment(before);
       if (why.code == error_code::ok) continue;
       why.message = "group '" + group.name + "': " + why.message;
       return {.outcome = std::move(why)};
     }
     step.command = command;
     return step;
+  }
+
+  /// For a group that only the leaving nodes run. If those are down, the operator gives them up.
+  [[nodiscard]] error abandonment(const group_record& group) const {
+    for (const auto& [id, node] : state_.nodes) {
+      if (!reports_->nodes.contains(id) || !state_.runs(node, group)) continue;
+      return {error_code::refused,
+              "it would be lost, because no node that stays runs it; add it to their program, or "
+              "remove it",
+              {}};
+    }
+    return {};
   }
 
   /// Why the group could not get from its present voters to those of `target`.

@@ -28,6 +28,8 @@ constexpr double between_plans = 0.2;
 /// While every node holds every group, the pause between reports is at most this, and a fifth of it
 /// while there is work.
 constexpr std::chrono::milliseconds between_questions{5'000};
+constexpr std::chrono::microseconds pause_per_reported_group{200};
+constexpr std::chrono::seconds between_transfers{1};
 /// With very many groups, the pause is this many times as long as the plan took.
 constexpr int pause_per_planning = 10;
 /// How long a new app waits for further nodes to declare it. With placement enabled, each node that
@@ -77,17 +79,20 @@ class planner {
     if (std::exchange(lead_->is_enabled, is_enabled) != is_enabled) {
       lead_->reports.reset();
       lead_->reports_due = now;
+      lead_->transfers.clear();
     }
     if (now >= lead_->apps_due) plan_apps(is_enabled);
     if (proposals_.empty() && lead_->reports && now >= lead_->plan_due) {
       is_enabled ? plan_moves() : plan_roles();
     }
+    if (!lead_->transfers.empty() && now >= lead_->transfers_due) send_transfers();
     if (!is_collecting_ && now >= lead_->reports_due) request_reports();
     if (!proposals_.empty()) send_proposals();
 
     auto next = lead_->apps_due;
     if (!is_collecting_) next = std::min(next, lead_->reports_due);
     if (lead_->reports) next = std::min(next, lead_->plan_due);
+    if (!lead_->transfers.empty()) next = std::min(next, lead_->transfers_due);
     return is_proposing_ ? never : next;
   }
 
@@ -110,6 +115,9 @@ class planner {
     bool are_reports_new = false;
     bool is_enabled = false;             ///< placement, when the last step ran
     leader_question question{true, {}};  ///< the next one, without placement
+    std::vector<placement::leader_transfer> transfers;  ///< that plan_roles() has yet to send
+    clock::time_point transfers_due;
+    std::size_t group_count = 0;  ///< in the last full reports
     bool has_work = true;  ///< the last plan has begun, or was waiting for, something
     std::map<std::string, waiting_app> waiting;
     std::set<std::string> logged;  ///< the problems that still exist
@@ -167,8 +175,10 @@ class planner {
     return std::min<clock::duration>(timeouts(between_reports), between_questions);
   }
 
+  /// Full reports take time in proportion to the groups.
   void ask_again_soon() {
-    lead_->reports_due = std::min(lead_->reports_due, now_ + (question_pause() / 5));
+    const clock::duration pause = pause_per_reported_group * lead_->group_count;
+    lead_->reports_due = std::min(lead_->reports_due, now_ + std::max(pause, question_pause() / 5));
   }
 
   [[nodiscard]] bool is_up(raft::node_id id) const {
@@ -322,7 +332,7 @@ class planner {
       lead_->reports_due = std::min(lead_->reports_due, now_ + std::chrono::milliseconds(wait));
     }
     if (asked_ && asked_->is_brief) {
-      if (!has_leader_wishes(reports)) return;
+      if (!lead_->transfers.empty() || !has_leader_wishes(reports)) return;
       lead_->question.is_brief = false;
       lead_->reports_due = now_;
       return;
@@ -333,10 +343,16 @@ class planner {
                 "node " + to_string(due.roles.begin()->first) + " has caught up, and is to vote");
       }
     });
+    lead_->group_count = reports.groups.size();
     auto [transfers, served] = plan_leaders(reports);
     lead_->question.served = std::move(served);
     if (!transfers.empty()) ask_again_soon();
-    for (const auto& transfer : transfers) {
+    lead_->transfers = std::move(transfers);
+  }
+
+  void send_transfers() {
+    lead_->transfers_due = now_ + between_transfers;
+    for (const auto& transfer : take_batch(lead_->transfers)) {
       if (const auto entry = node_.groups->find(transfer.group)) request(transfer, entry->name());
     }
   }

@@ -158,7 +158,10 @@ raft::expected<bool, failure> repeat_step(session& s, http_request request, prog
     const auto answer = send_for_json(s, request);
     if (answer) return has_begun;
     auto failed = answer.error();
-    if (!is_worth_another_try(failed)) return raft::unexpected(std::move(failed));
+    if (!is_worth_another_try(failed)) {
+      if (has_begun) failed.message += ". A part of the change may be made: troupectl member list";
+      return raft::unexpected(std::move(failed));
+    }
     has_begun = has_begun || !failed.may_pass;
     if (has_begun) request.target += std::exchange(resuming, {});
     if (failed.code == "change_pending" &&

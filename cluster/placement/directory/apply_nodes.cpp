@@ -14,11 +14,11 @@ bool is_on_every_node(const directory& state, const group_record& group) {
 
 /// A node may go, or return with an empty disk, only if no quorum can depend on it.
 outcome check_unused(const directory& state, node_id node) {
-  if (state.roles && !state.nodes.at(node).is_draining) {
-    return reject(rejection_code::node_in_use, node, directory_group);
+  if (state.roles) {
+    const bool has_left = state.nodes.at(node).is_draining && !state.awaits_leaving(node);
+    return has_left ? outcome{} : reject(rejection_code::node_in_use, node, directory_group);
   }
   for (const auto& [id, group] : state.groups) {
-    if (state.roles && !state.is_run(group)) continue;
     if (has(group.possible_voters, node) ||
         (!is_on_every_node(state, group) && group.counts_on(node))) {
       return reject(rejection_code::node_in_use, node, id);

@@ -21,7 +21,8 @@ outcome check_roles(const directory& state, const assign_roles& asked, const gro
       return reject(rejection_code::invalid_argument, id);
     }
     if (!leaves(role) && !state.nodes.contains(id)) return reject(rejection_code::unknown_node, id);
-    if (asked.is_promotion && state.role_of(id, pinned) != member_role::joining) {
+    if (asked.is_promotion &&
+        std::ranges::count(state.roles->promotions, promotion{asked.group, id}) == 0) {
       return reject(rejection_code::no_change, id, asked.group);
     }
     if (role == member_role::joining && pinned != nullptr &&
@@ -35,10 +36,22 @@ outcome check_roles(const directory& state, const assign_roles& asked, const gro
   return {};
 }
 
+/// The node is no longer to vote in all groups, but still in each fixed one that has it.
+void split_promotion(directory& state, node_id node) {
+  auto& promotions = state.roles->promotions;
+  if (std::erase(promotions, promotion{{}, node}) == 0) return;
+  for (const auto& [id, group] : state.groups) {
+    if (group.is_placed() || id == directory_group || !group.desired.is_learner(node)) continue;
+    promotions.push_back({id, node});
+  }
+}
+
 void assign_in_one(directory& state, group_record& group, const role_map& roles, generation now) {
   set_desired(group, with_roles(group.desired, roles), now);
   auto& promotions = state.roles->promotions;
   for (const auto& [id, role] : roles) {
+    const bool is_not_to_vote = role == member_role::none || role == member_role::learner;
+    if (is_not_to_vote && !group.is_placed()) split_promotion(state, id);
     std::erase(promotions, promotion{group.id, id});
     if (role == member_role::joining && !group.desired.is_voter(id)) {
       promotions.push_back({group.id, id});
@@ -46,8 +59,15 @@ void assign_in_one(directory& state, group_record& group, const role_map& roles,
   }
 }
 
-void assign_in_all(directory& state, const role_map& roles, generation now) {
-  state.members = with_roles(state.members, roles);
+/// `heirs` vote in the directory and the placed groups if the roles take a vote from those.
+void assign_in_all(directory& state, const role_map& roles, const node_list& heirs,
+                   generation now) {
+  const auto before = std::exchange(state.members, with_roles(state.members, roles));
+  if (!std::ranges::includes(state.members.voters, before.voters)) {
+    for (const node_id id : heirs) {
+      state.members = with_roles(state.members, {{id, member_role::voter}});
+    }
+  }
   auto& promotions = state.roles->promotions;
   std::erase_if(promotions, [&](const promotion& due) {
     const auto* group = lookup(state.groups, due.group);
@@ -77,10 +97,19 @@ role_map common_roles(const directory& state, const group_record& pinned, role_m
     return role == state.role_of(each.first, nullptr) || std::ranges::any_of(state.groups, differs);
   });
   for (auto& [id, role] : roles) role = state.role_of(id, &pinned);
-  if (with_roles(state.members, roles).voters.empty()) {
-    for (const node_id id : pinned.desired.voters) roles[id] = member_role::voter;
-  }
   return roles;
+}
+
+/// Those of the fixed groups, if all have the same and the directory has other voters.
+const raft::configuration* common_members(const take_over& asked) {
+  const raft::configuration* common = nullptr;
+  for (const auto& [id, peers] : asked.actual) {
+    if (id == directory_group) continue;
+    if (common != nullptr && *common != peers) return nullptr;
+    common = &peers;
+  }
+  const auto& own = asked.actual.at(directory_group);
+  return common != nullptr && common->voters != own.voters ? common : nullptr;
 }
 
 bool has_any_role(const directory& state, node_id node) {
@@ -91,7 +120,7 @@ bool has_any_role(const directory& state, node_id node) {
 
 }  // namespace
 
-outcome apply(directory& state, const entry_stamp& /*entry*/, const take_over& asked) {
+outcome apply(directory& state, const entry_stamp& entry, const take_over& asked) {
   if (state.decides_members()) return reject(rejection_code::no_change);
   const auto* own = lookup(asked.actual, directory_group);
   if (own == nullptr) return reject(rejection_code::invalid_argument);
@@ -118,6 +147,15 @@ outcome apply(directory& state, const entry_stamp& /*entry*/, const take_over& a
                 [&](node_id id) { return state.has_members() && !state.members.contains(id); });
   state.members = std::move(members);
   state.roles.emplace();
+  // The previous release was making the directory and the placed groups follow these members.
+  if (const auto* common = common_members(asked); common != nullptr) {
+    state.members = *common;
+    for (auto& [id, group] : state.groups) {
+      if (group.is_placed()) set_desired(group, state.members, entry.position);
+    }
+    auto& itself = state.groups.at(directory_group);
+    set_desired(itself, state.placement_of(itself, common->voters), entry.position);
+  }
   return {};
 }
 
@@ -138,7 +176,9 @@ outcome apply(directory& state, const entry_stamp& entry, const assign_roles& as
     // A change of one tenant must not spread to the others.
     for_all = pinned->is_placed() ? role_map{} : common_roles(state, *pinned, asked.roles);
   }
-  if (!for_all.empty()) assign_in_all(state, for_all, entry.position);
+  // Fixed groups may agree on who goes but not on who comes. The others must not only shrink.
+  const auto heirs = pinned != nullptr ? pinned->desired.voters : node_list{};
+  if (!for_all.empty()) assign_in_all(state, for_all, heirs, entry.position);
   for (const auto& [id, role] : asked.roles) {
     if (auto* node = lookup(state.nodes, id)) node->is_draining = !has_any_role(state, id);
     if (role != member_role::lost) continue;

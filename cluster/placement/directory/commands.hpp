@@ -212,7 +212,8 @@ struct place_kind {
 // ---- from feature level 8, with placement_mode::every_node --------------------------------------
 
 /// From now on the directory decides the members of all groups. Each keeps those that it has, so
-/// nothing moves.
+/// nothing moves. Only if the fixed groups agree on other voters do the directory and the placed
+/// groups follow them one last time.
 struct take_over {
   std::map<group_id, raft::configuration> actual;  ///< of the fixed groups, and the directory
 };

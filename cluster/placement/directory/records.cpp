@@ -65,6 +65,16 @@ bool directory::is_run(const group_record& group) const {
   });
 }
 
+bool directory::awaits_leaving(node_id node) const {
+  return std::ranges::any_of(groups, [&](const auto& each) {
+    const auto& [id, group] = each;
+    // It stays a learner of the directory to the end.
+    const bool may_have_it =
+        has(group.possible_voters, node) || (id != directory_group && group.counts_on(node));
+    return may_have_it && is_run(group);
+  });
+}
+
 bool directory::is_held(group_id group) const {
   return std::ranges::binary_search(hold.groups, group);
 }

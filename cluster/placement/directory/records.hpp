@@ -301,6 +301,8 @@ struct directory {
   [[nodiscard]] bool runs(const node_record& node, const group_record& group) const;
   /// Whether a node that stays has it. Any other group follows only when its processor returns.
   [[nodiscard]] bool is_run(const group_record& group) const;
+  /// With `roles`: whether a group that is run may still have the node, which is leaving.
+  [[nodiscard]] bool awaits_leaving(node_id node) const;
   [[nodiscard]] bool is_held(group_id group) const;
   /// Not once the node of the hold is lost: its replicas must be repaired before it can be removed.
   [[nodiscard]] bool must_stay(group_id group, std::uint64_t now_ms) const;

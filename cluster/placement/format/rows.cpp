@@ -105,8 +105,7 @@ void fields(auto& f, codec::is<promotion> auto& m) {
 }
 
 void fields(auto& f, codec::is<pending_roles> auto& m) {
-  f("promotions", m.promotions,
-    as::list{pinned_promotions_max + nodes_max, "promotion", as::tuple{2}});
+  f("promotions", m.promotions, as::list{SIZE_MAX, "promotion", as::tuple{2}});
   f("joint", m.joint, position_rule{});
   f("joint_group", m.joint_group);
 }

@@ -123,6 +123,46 @@ TEST_CASE("a role becomes the cluster's once every fixed group has it") {
   CHECK(f.state.nodes.at(node_id{3}).is_draining);
 }
 
+TEST_CASE("the cluster does not only shrink if the fixed groups get different new voters") {
+  deciding f;
+  f.add_node(4);
+  f.assign(invoices, 4, voter);
+  for (const auto id : {orders, invoices}) f.assign(id, 3, none);
+  CHECK(f.group(tenant).desired == peers({1, 2, 4}));
+  CHECK(f.group(directory_group).desired == peers({1, 2, 4}, {3}));
+  CHECK(f.group(orders).desired == peers({1, 2}));
+}
+
+TEST_CASE("taking over completes a change that only the fixed groups have made") {
+  upgraded f;
+  f.given(take_over{{{directory_group, peers({1, 2, 3})},
+                     {orders, peers({1, 2}, {3})},
+                     {invoices, peers({1, 2}, {3})}}});
+  for (const auto id : {directory_group, tenant}) {
+    CHECK(f.group(id).desired == peers({1, 2}, {3}));
+    CHECK(f.state.is_following(f.group(id)));
+  }
+}
+
+TEST_CASE("a learner's record ends only when the groups have dropped it") {
+  deciding f;
+  f.add_node(4);
+  f.assign(all, 4, learner);
+  f.converge_all();
+  f.assign(all, 4, none);
+  CHECK(f.submit(remove_node{node_id{4}}) == rejection_code::node_in_use);
+  f.converge_all();
+  CHECK(f.submit(remove_node{node_id{4}}) == accepted);
+}
+
+TEST_CASE("a pin takes a fixed group out of a pending promotion") {
+  deciding f;
+  f.add_node(4);
+  f.assign(all, 4, joining);
+  f.assign(orders, 4, learner);
+  CHECK(f.state.roles->promotions == std::vector<promotion>{{invoices, node_id{4}}});
+}
+
 TEST_CASE("a change of all groups ends the pins of placed groups only") {
   deciding f;
   f.assign(tenant, 3, learner);

@@ -66,10 +66,12 @@ TEST_CASE("a node gets its share once it has caught up, but no group that it can
   CHECK(groups::plan_leaders(c).served.empty() != is_unfit);
 }
 
-TEST_CASE("one plan gives a node a limited number of leaders") {
+TEST_CASE("a node gets a limited number of leaders at once") {
   led_by_one c(1'000);
   c.nodes[two].share_in_ms = 0;
-  CHECK(c.transfers_to(two) == placement::transfers_per_node_max);
+  auto left = groups::plan_leaders(c).transfers;
+  CHECK(groups::take_batch(left).size() == placement::transfers_per_node_max);
+  CHECK(left.size() + placement::transfers_per_node_max == c.transfers_to(two));
 }
 
 TEST_CASE("a node with a lowered priority takes leaders only from one with a lower priority") {

@@ -126,6 +126,16 @@ TEST_CASE("a change that leaves one group no responding majority changes none") 
   CHECK(c.state.members == peers({1, 3}));
 }
 
+TEST_CASE("the last node that runs a group is not removed, unless it is down") {
+  three_nodes c;
+  for (const std::uint64_t id : {1U, 2U}) {
+    c.apply(placement::register_node{node_id{id}, {id, {}, 1, {{"orders", {1, 1}}}}});
+  }
+  CHECK(c.step({change(change_kind::remove, 3)}) == error_code::refused);
+  c.reports.nodes.erase(node_id{3});
+  CHECK(c.step({change(change_kind::remove, 3)}) == error_code::change_pending);
+}
+
 TEST_CASE("a new voter stays a learner until it has caught up, and holds up no other change") {
   three_nodes c;
   const changes addition{change(change_kind::add_voter, 4, "h:4")};
@@ -184,10 +194,19 @@ TEST_CASE("a promotion repairs a group that an interrupted restore has left with
 TEST_CASE("the first change takes over the members that the leaders report") {
   three_nodes c(false);
   c.reports.groups.at(orders).peers = peers({1, 2});
+  c.apply(placement::adopt_group{group_id{8}, "other", peers({1, 2, 3}), {}});
+  c.report(group_id{8});
   const changes demotion{change(change_kind::add_learner, 2)};
   CHECK(c.step(demotion) == error_code::change_pending);
   CHECK(c.step(demotion) == error_code::change_pending);
   CHECK(c.state.groups.at(orders).desired == peers({1}, {2}));
+}
+
+TEST_CASE("the only voter of a restore is not taken over as the operator's choice") {
+  three_nodes c(false);
+  c.reports.groups.at(orders).peers = peers({1}, {2, 3});
+  CHECK(c.step({change(change_kind::add_learner, 2)}) == error_code::change_pending);
+  CHECK(c.state.groups.at(orders).desired == peers({1, 2, 3}));
 }
 
 TEST_CASE("an explicit change ends in the joint configuration, which an empty change leaves") {
