@@ -352,6 +352,8 @@ class planner {
 
   void send_transfers() {
     lead_->transfers_due = now_ + between_transfers;
+    // A transfer to a node that has died would hold up the group's writes.
+    std::erase_if(lead_->transfers, [this](const auto& transfer) { return !is_up(transfer.to); });
     for (const auto& transfer : take_batch(lead_->transfers)) {
       if (const auto entry = node_.groups->find(transfer.group)) request(transfer, entry->name());
     }

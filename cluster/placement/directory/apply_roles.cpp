@@ -101,15 +101,25 @@ role_map common_roles(const directory& state, const group_record& pinned, role_m
 }
 
 /// Those of the fixed groups, if all have the same and the directory has other voters.
-const raft::configuration* common_members(const take_over& asked) {
+const raft::configuration* common_members(const directory& state, const take_over& asked) {
   const raft::configuration* common = nullptr;
-  for (const auto& [id, peers] : asked.actual) {
-    if (id == directory_group) continue;
-    if (common != nullptr && *common != peers) return nullptr;
-    common = &peers;
+  for (const auto& [id, group] : state.groups) {
+    if (group.is_placed() || id == directory_group || !state.is_run(group)) continue;
+    const auto* peers = lookup(asked.actual, id);
+    if (peers == nullptr || (common != nullptr && *common != *peers)) return nullptr;
+    common = peers;
   }
   const auto& own = asked.actual.at(directory_group);
   return common != nullptr && common->voters != own.voters ? common : nullptr;
+}
+
+node_list fixed_voters(const directory& state, const group_record& pinned) {
+  auto voters = pinned.desired.voters;
+  for (const auto& [id, group] : state.groups) {
+    if (group.is_placed() || id == directory_group || !state.is_run(group)) continue;
+    for (const node_id voter : group.desired.voters) voters = with(std::move(voters), voter);
+  }
+  return voters;
 }
 
 bool has_any_role(const directory& state, node_id node) {
@@ -148,7 +158,7 @@ outcome apply(directory& state, const entry_stamp& entry, const take_over& asked
   state.members = std::move(members);
   state.roles.emplace();
   // The previous release was making the directory and the placed groups follow these members.
-  if (const auto* common = common_members(asked); common != nullptr) {
+  if (const auto* common = common_members(state, asked); common != nullptr) {
     state.members = *common;
     for (auto& [id, group] : state.groups) {
       if (group.is_placed()) set_desired(group, state.members, entry.position);
@@ -177,8 +187,10 @@ outcome apply(directory& state, const entry_stamp& entry, const assign_roles& as
     for_all = pinned->is_placed() ? role_map{} : common_roles(state, *pinned, asked.roles);
   }
   // Fixed groups may agree on who goes but not on who comes. The others must not only shrink.
-  const auto heirs = pinned != nullptr ? pinned->desired.voters : node_list{};
-  if (!for_all.empty()) assign_in_all(state, for_all, heirs, entry.position);
+  if (!for_all.empty()) {
+    assign_in_all(state, for_all, pinned != nullptr ? fixed_voters(state, *pinned) : node_list{},
+                  entry.position);
+  }
   for (const auto& [id, role] : asked.roles) {
     if (auto* node = lookup(state.nodes, id)) node->is_draining = !has_any_role(state, id);
     if (role != member_role::lost) continue;

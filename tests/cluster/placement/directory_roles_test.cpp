@@ -127,7 +127,7 @@ TEST_CASE("the cluster does not only shrink if the fixed groups get different ne
   deciding f;
   f.add_node(4);
   f.assign(invoices, 4, voter);
-  for (const auto id : {orders, invoices}) f.assign(id, 3, none);
+  for (const auto id : {invoices, orders}) f.assign(id, 3, none);
   CHECK(f.group(tenant).desired == peers({1, 2, 4}));
   CHECK(f.group(directory_group).desired == peers({1, 2, 4}, {3}));
   CHECK(f.group(orders).desired == peers({1, 2}));

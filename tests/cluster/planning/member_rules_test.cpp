@@ -195,11 +195,11 @@ TEST_CASE("the first change takes over the members that the leaders report") {
   three_nodes c(false);
   c.reports.groups.at(orders).peers = peers({1, 2});
   c.apply(placement::adopt_group{group_id{8}, "other", peers({1, 2, 3}), {}});
-  c.report(group_id{8});
+  c.apply(placement::register_node{node_id{3}, {3, {}, 1, {{"other", {1, 1}}}}});
   const changes demotion{change(change_kind::add_learner, 2)};
   CHECK(c.step(demotion) == error_code::change_pending);
-  CHECK(c.step(demotion) == error_code::change_pending);
-  CHECK(c.state.groups.at(orders).desired == peers({1}, {2}));
+  CHECK(c.state.groups.at(orders).desired == peers({1, 2}));
+  CHECK(c.state.members == peers({1, 2, 3}));
 }
 
 TEST_CASE("the only voter of a restore is not taken over as the operator's choice") {
