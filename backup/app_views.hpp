@@ -77,7 +77,7 @@ class app_views {
                                                      std::chrono::milliseconds patience);
   /// For these two, a peer that does not respond is like one that is down.
   [[nodiscard]] raft::expected<replicas_by_id, error> ask_for_replicas(
-      const std::vector<std::uint64_t>& ids) const;
+      const std::vector<std::uint64_t>& ids, placement::node_list* responded = nullptr) const;
   [[nodiscard]] raft::expected<stored_names, error> ask_for_stored() const;
   /// See pinned_group::part().
   raft::expected<std::string, error> part(const std::string& view, raft::node_id holder,

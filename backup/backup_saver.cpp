@@ -36,6 +36,9 @@ class backup_saver {
   backup_saver& operator=(const backup_saver&) = delete;
 
   error save() {
+    if (order_.head && order_.head->cluster != node_.inside().facts->cluster) {
+      return {error_code::unreachable, "this node is not of cluster " + order_.head->cluster, {}};
+    }
     auto why = read_directory();
     if (order_.head) head_ = *order_.head;
     if (why.code == error_code::ok && !order_.head) why = plan();
@@ -75,10 +78,17 @@ class backup_saver {
   error note_directory(bool is_current) {
     const bool is_needed =
         order_.selection.empty() || std::ranges::any_of(head_.apps, &codec::backup_app::is_kind);
-    const bool has_no_apps = !has_directory(node_) && !head_.groups.empty();
-    if (is_current || !is_needed || has_no_apps) return {};
+    if (is_current || !is_needed || runs_without_directory()) return {};
     return send_note(
         {std::string(codec::directory_group_name), std::string(stale_directory_warning)});
+  }
+
+  /// Not only this node, which may have yet to join.
+  [[nodiscard]] bool runs_without_directory() const {
+    if (has_directory(node_) || head_.groups.empty()) return false;
+    const auto id = placement::directory_group.value();
+    auto seen = views_.ask_for_replicas({id});
+    return seen && std::ranges::all_of((*seen)[id], [](const auto& r) { return r.applied == 0; });
   }
 
   error plan() {
@@ -103,6 +113,10 @@ class backup_saver {
       }
     }
     if (why.code == error_code::ok) why = make_head(found.survey);
+    // If this node was cut off meanwhile, it has taken groups for lost that another can save.
+    if (auto cut_off = check_majority(reaches_directory(node_)); cut_off.code != error_code::ok) {
+      return cut_off;
+    }
     // Before the head, because a node that continues the backup does not know them.
     for (const auto& note : found.notes) {
       if (why.code == error_code::ok) why = send_note(note);
@@ -165,7 +179,10 @@ class backup_saver {
   error pin(const codec::backup_app& app) {
     durable::app_view view;
     auto why = obtain(view, [&] { return views_.pin(app.name); });
-    if (may_pass(why)) why = obtain(view, [&] { return views_.pin_best_replicas(app.name); });
+    if (may_pass(why)) {
+      if (why = check_majority(reaches_directory(node_)); why.code != error_code::ok) return why;
+      why = obtain(view, [&] { return views_.pin_best_replicas(app.name); });
+    }
     if (why.code != error_code::ok) {
       return {why.code, "app " + app.name + " was not saved: " + why.message, {}};
     }
@@ -224,9 +241,9 @@ class backup_saver {
                       durable::group_export exported) {
     std::optional<codec::backup_group> same;
     if (const auto earlier = order_.earlier.extract(group); earlier && !exported.holder.is_none()) {
-      bool has_fetched = false;
-      same = unchanged(earlier.mapped(), shard, exported, has_fetched);
-      if (!same && has_fetched) return {};  // a view's parts can be read only once
+      bool has_lost_parts = false;
+      same = unchanged(earlier.mapped(), shard, exported, has_lost_parts);
+      if (!same && has_lost_parts) return {};
     }
     if (!exported.holder.is_none()) {
       auto why = send_group(group, batch_view_, shard, exported, same);
@@ -248,16 +265,20 @@ class backup_saver {
     return {};
   }
 
-  /// The group's index and term, if its state has the earlier hash. Only its last part has that.
+  /// The group's index and term, if its state has the earlier hash, which only its last part shows.
+  /// Adds the parts of a small group to `exported`, so that they need not be read again.
   std::optional<codec::backup_group> unchanged(const backup_order::earlier_state& earlier,
-                                               std::uint32_t shard,
-                                               const durable::group_export& exported,
-                                               bool& has_fetched) {
+                                               std::uint32_t shard, durable::group_export& exported,
+                                               bool& has_lost_parts) {
+    constexpr std::size_t parts_of_small_group = 3;
     codec::backup_part seen;
     for (std::uint64_t number = 0; !seen.is_last; ++number) {
-      has_fetched = number >= exported.parts.size();
+      has_lost_parts = number > exported.parts.size();  // the latest can be read again
       const auto part = part_of(batch_view_, shard, exported, number);
       if (!part || !read_part(*part, seen)) return std::nullopt;
+      if (number == exported.parts.size() && number < parts_of_small_group) {
+        exported.parts.push_back(*part);
+      }
       if (seen.group.index.value() > earlier.index + idle_entries_max) return std::nullopt;
     }
     return seen.hash == earlier.hash ? std::optional(seen.group) : std::nullopt;

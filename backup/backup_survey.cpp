@@ -89,13 +89,14 @@ raft::expected<surveyed_backup, error> survey_for_backup(
   std::vector<std::uint64_t> ids;
   ids.reserve(lone.size());
   for (const auto& [id, name] : lone) ids.push_back(id.value());
-  auto seen = views.ask_for_replicas(ids);
+  placement::node_list responded;
+  auto seen = views.ask_for_replicas(ids, &responded);
   if (!seen) return raft::unexpected(seen.error());
-  const auto reached = reached_nodes(on);
-  const auto is_reached = [&](raft::node_id id) { return placement::has(reached, id); };
+  const auto is_reached = [&](raft::node_id id) { return placement::has(responded, id); };
   for (const auto& [id, name] : lone) {
     const auto& replicas = (*seen)[id.value()];
     const auto* const record = placement::lookup(state.groups, id);
+    // The directory lists a fixed group only once it is founded.
     const bool reaches_all =
         record == nullptr || std::ranges::all_of(record->possible_voters, is_reached);
     auto presence = presence_of(replicas, reaches_all);

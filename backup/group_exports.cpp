@@ -12,6 +12,7 @@
 #include "cluster/planning/replica_keeper.hpp"
 #include "codec/group_name.hpp"
 #include "codec/unnamed_group.hpp"
+#include "groups/group_problem.hpp"
 #include "node/node_internals.hpp"
 
 namespace troupe::durable {
@@ -35,10 +36,8 @@ nlohmann::json describe_replica(const group_status& replica, raft::log_index las
   };
   auto voters = replica.core.peers.members();
   std::erase_if(voters, [&](raft::node_id id) { return !replica.core.peers.is_voter(id); });
-  const bool is_impaired = std::ranges::any_of(replica.problems, [](const group_problem& problem) {
-    return problem.kind != problem_kind::replies_differ &&
-           problem.kind != problem_kind::faulty_query;
-  });
+  const bool is_impaired =
+      std::ranges::any_of(replica.problems, impairs_replica, &group_problem::kind);
   return {{"last", replica.core.last.value()},
           {"last_command", last_command.value()},
           {"voters", groups::json_of(voters)},
@@ -65,11 +64,12 @@ groups::seen_replica replica_in(raft::node_id node, const nlohmann::json& reply,
 }  // namespace
 
 raft::expected<replicas_by_id, error> app_views::ask_for_replicas(
-    const std::vector<std::uint64_t>& ids) const {
+    const std::vector<std::uint64_t>& ids, placement::node_list* responded) const {
   replicas_by_id all;
   for (const auto& [node, reply] :
        calls_.call_all({{{"ask", "applied"}, {"view", ""}, {"ids", ids}}})) {
     if (!reply && node == calls_.self()) return raft::unexpected(reply.error());
+    if (reply && responded != nullptr) responded->push_back(node);
     for (const auto id : reply ? ids : std::vector<std::uint64_t>{}) {
       const auto key = std::to_string(id);
       if (!reply->fields.contains(key) && !reply->fields.contains(key + "#")) continue;

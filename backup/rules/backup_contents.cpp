@@ -160,8 +160,7 @@ group_presence presence_of(const std::vector<seen_replica>& replicas, bool reach
   const auto may_hide_data = [](const seen_replica& r) {
     return r.is_wrong || r.is_disputed || r.last_command > 0;
   };
-  const bool is_lost =
-      replicas.empty() ? !reaches_all : std::ranges::any_of(replicas, may_hide_data);
+  const bool is_lost = !reaches_all || std::ranges::any_of(replicas, may_hide_data);
   return is_lost ? group_presence::lost : group_presence::absent;
 }
 

@@ -15,8 +15,9 @@ namespace {
 
 bool is_operators_change(std::string_view path) {
   if (!path.starts_with("/admin/v1/")) return false;
-  // Checks, a processor's own commands, a backup, and the many requests of a restore.
-  constexpr std::array endings{"/members/check", "/command", "/contents", "/backup"};
+  // A backup, checks, a processor's own commands, and the many requests of a restore.
+  if (path == "/admin/v1/backup") return false;
+  constexpr std::array endings{"/members/check", "/command", "/contents", "/restore/backup"};
   return std::ranges::none_of(endings, [path](const char* end) { return path.ends_with(end); });
 }
 

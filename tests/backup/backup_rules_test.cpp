@@ -153,7 +153,8 @@ TEST_CASE("a group without a state is left out, with a warning if it may have ha
   const seen_replica only_in_log{.node = 2, .last_command = 3, .is_impaired = true};
   CHECK(presence_of({starting}, true) == present);
   CHECK(presence_of({not_founded, suspended}, true) == present);
-  CHECK(presence_of({not_founded}, false) == absent);
+  CHECK(presence_of({not_founded}, true) == absent);
+  CHECK(presence_of({not_founded}, false) == lost);
   CHECK(presence_of({}, true) == absent);
   CHECK(presence_of({}, false) == lost);
   CHECK(presence_of({not_founded, in_conflict}, true) == lost);

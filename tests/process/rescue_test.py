@@ -277,7 +277,7 @@ class RescueTest(unittest.TestCase):
         self.assertEqual(client.request("POST", "/admin/v1/rescue", current).json()["code"],
                          "refused")
 
-    def test_a_node_that_is_cut_off_is_neither_rescued_nor_the_source_of_a_backup(self):
+    def begin_in_network(self):
         if reason := network.why_not():
             self.skipTest(reason)
         paths = self.enterContext(network.Network(3))
@@ -285,14 +285,28 @@ class RescueTest(unittest.TestCase):
         self.cluster = self.enterContext(Cluster(3, ("--insecure-listen",), paths.homes))
         self.cluster.start()
         self.token = []
-        alone, *others = self.cluster.nodes
+        return paths, self.cluster.nodes
+
+    def test_a_node_that_is_cut_off_is_neither_rescued_nor_the_source_of_a_backup(self):
+        paths, (alone, *others) = self.begin_in_network()
         for node in others:
             paths.cut(alone.id, node.id)
         self.await_loss(alone)
         self.put("late", others[0])
         self.ask("backup", f"{self.cluster.directory}/backup")
-        ctl(self.cluster.endpoints(), "rescue", "--yes", timeout="2")
+        self.assertIn("nothing to do", self.ask("rescue", "--yes"))
         self.assertNotIn("rescued after entry", alone.log.read_text())
+
+    def test_a_node_that_is_cut_off_is_not_given_up_by_a_group_that_needs_its_vote(self):
+        paths, (alone, *others) = self.begin_in_network()
+        self.ask("member", "demote", "3", "--group", KV)
+        for node in others:
+            paths.cut(alone.id, node.id)
+        for node in others:
+            self.await_loss(node)
+        self.assertIn("node 1 runs at", self.ask("rescue", "--yes", code=3, timeout="5"))
+        for node in self.cluster.nodes:
+            self.assertNotIn("rescued after entry", node.log.read_text())
 
     def test_an_administrator_signs_in_and_rescues_a_node_that_started_alone(self):
         left, *lost = self.begin(flags=AUTH)

@@ -72,12 +72,9 @@ raft::expected<std::vector<job_node>, failure> surviving_side(std::vector<job_no
 
 outcome check_lost_nodes(const json& plan, const std::vector<job_node>& nodes) {
   for (const auto& [endpoint, view] : nodes) {
-    for (const auto& group : plan.at("groups")) {
-      if (!view || !has_node(group.at("lost"), view->self.value())) continue;
-      return not_yet(cell(group.at("group")) + ": node " + to_string(view->self) +
-                     " runs, but node " + cell(group.at("node")) +
-                     " cannot reach it: check the network and --members");
-    }
+    if (!view || !has_node(plan.at("lost"), view->self.value())) continue;
+    return not_yet("node " + to_string(view->self) + " runs at " + endpoint +
+                   ", but the survivors cannot reach it: check the network and --members");
   }
   return {};
 }
