@@ -195,14 +195,14 @@ error add_as_group(node& on, kind_definition defined);
 template <class Actor, class Make>
 kind_definition actor_group(std::string name, Make make) {
   constexpr bool is_callable =
-      requires(const Make& f, typename Actor::pointer self) { f(self, replica({}, {})); };
+      requires(const Make& f, typename Actor::pointer self) { f(self, troupe::replica({}, {})); };
   static_assert(is_callable,
                 "troupe: give add_actor a processor_actor<...> and a function with the parameters "
                 "(Actor::pointer, troupe::replica)");
   if constexpr (is_callable) {
     return actor_kind<Actor>(
         std::move(name),
-        [make](typename Actor::pointer self, replica own, const group_context&) ->
+        [make](typename Actor::pointer self, troupe::replica own, const group_context&) ->
         typename Actor::behavior_type { return make(self, std::move(own)); });
   }
   return {};
@@ -250,9 +250,9 @@ kind_definition actor_definition_of(const std::string& name, Make make) {
   if constexpr (requires { actor_made_by(std::function(make)); }) {
     using actor = decltype(actor_made_by(std::function(make)));
     using pointer = typename actor::pointer;
-    if constexpr (std::is_invocable_v<const Make&, pointer, replica, const std::string&>) {
+    if constexpr (std::is_invocable_v<const Make&, pointer, troupe::replica, const std::string&>) {
       return actor_group<actor>(
-          name, [make, name](pointer self, replica own) { return make(self, own, name); });
+          name, [make, name](pointer self, troupe::replica own) { return make(self, own, name); });
     } else {
       return actor_group<actor>(name, std::move(make));
     }
