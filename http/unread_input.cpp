@@ -31,6 +31,7 @@ struct input_rule {
 /// The first match counts. A route that is not listed reads nothing.
 constexpr input_rule input_rules[] = {
     {"POST", "groups/*/members", " changes transition "},
+    {"POST", "members", " changes transition ", body_form::members, " group resume "},
     {"POST", "members/check", " changes transition "},
     {"POST", "groups/*/transfer", " to "},
     {"POST", "groups/*/pin", " version "},

@@ -76,6 +76,7 @@ messages group_with(const std::string& name, const std::string& value,
 }
 
 const codec::backup_head head{.cluster = "test",
+                              .program = "1.0",
                               .groups = {"shop:0", "shop:1", "kv", "tenant:a"},
                               .apps = {{"shop", 2, 1}, {"tenant", 0, 1}},
                               .level = 7};

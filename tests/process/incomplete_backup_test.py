@@ -7,6 +7,7 @@ import unittest
 import bank
 from cluster import KV, Cluster
 from ctl import ctl, ctl_json
+from port_forward import port_forward
 from sharded_cluster import ShardedCluster
 from waiting import wait_until
 
@@ -51,6 +52,17 @@ class IncompleteBackupTest(unittest.TestCase):
         self.assertEqual(in_series(), [(1, "backup"), (3, "backup.incomplete"), (4, "backup")])
         back_up(0, series, "--keep", "2")
         self.assertEqual(in_series(), [(4, "backup"), (5, "backup")])
+
+    def test_a_node_that_has_yet_to_join_makes_no_complete_backup(self):
+        cluster = self.enterContext(ShardedCluster(1, shards=2))
+        cluster.start()
+        joining = cluster.add_node("--join")
+        joining.start()
+        wait_until(lambda: joining.get_json("/admin/v1/node"), "the new node")
+        file = pathlib.Path(cluster.directory) / "backup"
+        with port_forward(joining) as only:
+            self.assertEqual(ctl(only, "backup", file, timeout="2").returncode, 3)
+        self.assertFalse(file.exists())
 
     def restore_incomplete(self, cluster, is_shard_lost=False):
         """Returns a new cluster with a backup of what is left of this one, and its warnings."""

@@ -93,8 +93,8 @@ bool is_missing_route(const failure& why) {
 failure more_telling(failure earlier, failure later) {
   // What a node says tells more than that another is down.
   const auto rank = [](const failure& why) {
-    return std::tuple(!why.code.empty(), !is_missing_route(why), why.exit_code != exit_unreachable,
-                      !why.message.empty());
+    return std::tuple(!why.message.empty(), !why.code.empty(), !is_missing_route(why),
+                      why.exit_code != exit_unreachable);
   };
   return rank(earlier) > rank(later) ? std::move(earlier) : std::move(later);
 }
