@@ -33,6 +33,15 @@ std::string describe_change(const raft::configuration_change& change) {
   return text;
 }
 
+/// The entry that ends a joint configuration has no context, so a stored state or a snapshot may
+/// still have the addresses of the voters that left. They must not return to the peer table.
+raft::bytes of_members(const raft::bytes& context, const raft::configuration& peers) {
+  auto carried = codec::decode_context(context.view());
+  if (!carried) return context;
+  std::erase_if(carried->book, [&](const auto& record) { return !peers.contains(record.id); });
+  return raft::bytes(codec::encode_context(*carried));
+}
+
 }  // namespace
 
 membership_changes::membership_changes(replica_parts& replica, cluster_agreement& agreement,
@@ -270,7 +279,9 @@ void membership_changes::committed(const raft::entries& entries) {
 }
 
 void membership_changes::applied(const actors::reconfigured& entry) {
-  if (const auto former = read_addresses(entry.book)) replica_.closure.applied(*former);
+  if (const auto former = read_addresses(of_members(entry.book, entry.peers))) {
+    replica_.closure.applied(*former);
+  }
   std::erase_if(to_vote_, [&](raft::node_id id) { return !entry.peers.is_learner(id); });
   replica_.facts().nodes->follow(replica_.spec.id, entry.peers);
   agreement_.report();

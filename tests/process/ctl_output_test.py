@@ -13,13 +13,9 @@ from waiting import PATIENCE_S
 
 NOWHERE = "127.0.0.1:1"
 GROUPS = (200, b'{"node":1,"groups":[{"name":"kv"},{"name":"strings"}]}')
-MEMBER = b'{"id":1,"address":"h:1","role":"voter","match":7,"next":8,"state":"leader",' \
-         b'"active":true}'
-WITH = (200, b'{"group":"kv","leader":{"id":1,"address":"h:1"},"role":"leader","joint":false,'
-             b'"committed":true,"members":[' + MEMBER + b"," + MEMBER.replace(b":1,", b":2,", 1) +
-             b"]}")
 # A removal from all groups also looks for unregistered ones, on every node.
 SURVEY = [GROUPS, (200, b'{"id":1,"members":[]}'), GROUPS]
+PENDING = (409, b'{"code":"change_pending","message":"groups left","retriable":false}')
 DONE = (200, b'{"committed":true}')
 
 
@@ -41,13 +37,12 @@ class OutputTest(unittest.TestCase):
             self.assertEqual(len(node.requests), 1)
 
     def test_a_command_finishes_although_its_output_pipe_is_closed(self):
-        with FakeNode([*SURVEY, DONE, WITH, DONE, WITH, DONE]) as node:
+        with FakeNode([*SURVEY, SURVEY[1], PENDING, DONE]) as node:
             removal = start_ctl(node.address, "member", "remove", "2")
             removal.stdout.close()
             self.assertEqual(removal.wait(PATIENCE_S), 0)
             posted = [path for method, path, *_ in node.requests if method == "POST"]
-        self.assertEqual(posted, ["/admin/v1/members/check", "/admin/v1/groups/kv/members",
-                                  "/admin/v1/groups/strings/members"])
+        self.assertEqual(posted, ["/admin/v1/members", "/admin/v1/members?resume=true"])
 
     def test_types_and_actions_are_accepted_in_upper_case(self):
         for command, sent in ((("config", "put", "A.YML"), b"type=yaml"),

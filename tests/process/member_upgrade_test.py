@@ -75,7 +75,8 @@ class MemberUpgradeTest(unittest.TestCase):
         self.install([first], self.new, *HELD)
         added = self.cluster.add_node()
         for via in (first, second):
-            for command in (("add", "4", added.peer_address), ("remove", "3"), ("replace", "3")):
+            for command in (("add", "4", added.peer_address), ("remove", "3"), ("replace", "3"),
+                            ("demote", "3", "--group", KV)):
                 done = ctl(via.http_address, "member", *command)
                 self.assertEqual(done.returncode, 1, (command, done.stderr))
                 self.assertIn(b"finish-upgrade", done.stderr)
