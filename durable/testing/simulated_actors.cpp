@@ -3,10 +3,11 @@
 #include <algorithm>
 #include <atomic>
 #include <caf/scheduler/test_coordinator.hpp>
+#include <iostream>
 #include <map>
+#include <thread>
 #include <utility>
 
-#include "actors/logging.hpp"
 #include "durable/testing/simulated_cluster.hpp"
 #include "groups/processing/processor_host.hpp"
 
@@ -61,7 +62,8 @@ class simulated_actors::stepped_scheduler final : public caf::scheduler::test_co
 
  protected:
   void enqueue(caf::resumable* job) override {
-    if (has_detached()) return;  // this may be another thread, and the simulation fails anyway
+    // Nothing here is thread-safe, and the simulation is about to fail.
+    if (has_detached() && std::this_thread::get_id() != thread_) return;
     jobs.push_back(job);
     if (!woken_) return;
     auto* const actor = dynamic_cast<caf::scheduled_actor*>(job);
@@ -91,6 +93,7 @@ class simulated_actors::stepped_scheduler final : public caf::scheduler::test_co
   std::map<caf::actor_id, caf::weak_actor_ptr> alive_;  ///< those that were ever woken
   bool is_running_ = false;
   std::atomic<bool> has_detached_ = false;
+  const std::thread::id thread_ = std::this_thread::get_id();
 };
 
 simulated_actors::simulated_actors(simulated_cluster& cluster, std::function<void()> woken)
@@ -119,8 +122,8 @@ void simulated_actors::spawn(const kind_definition& defined, const group_context
   kill();
   set_clock();
   constexpr std::uint32_t queries_max = 65'536;
-  const auto pool = std::make_shared<groups::query_pool>(*system_, 1, queries_max);
-  const auto make = groups::spec_of(defined, group, pool).make_processor;
+  pool_ = std::make_shared<groups::query_pool>(*system_, 1, queries_max);
+  const auto make = groups::spec_of(defined, group, pool_).make_processor;
   if (make) processor_ = make(*system_, data);
   if (!processor_ || &processor_->home_system() != system_.get()) {
     processor_ = nullptr;
@@ -129,14 +132,19 @@ void simulated_actors::spawn(const kind_definition& defined, const group_context
   processor_->attach_functor([this](const caf::error& why) {
     if (!processor_) return;
     has_exited_ = true;
-    actors::log_warning("group {}: the processor has exited ({}); restarting the replica",
-                        cluster_.name(), system_->render(why));
+    const auto reason = why ? system_->render(why) : "it has quit";
+    if (std::exchange(last_exit_, reason) == reason) return;
+    // Troupe logs nothing in a program without a node.
+    std::cerr << "troupe: the processor of " << cluster_.name()
+              << " has exited, so its replica restarts: " << reason << '\n';
   });
 }
 
 void simulated_actors::kill() {
   const auto kept = std::exchange(processor_, nullptr);
   scheduler_->kill_all();
+  // The pool and its worker keep each other alive.
+  if (const auto pool = std::exchange(pool_, nullptr)) pool->stop();
   has_exited_ = false;
 }
 

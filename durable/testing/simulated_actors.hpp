@@ -6,6 +6,7 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <string>
 
 #include "actors/messages.hpp"
 #include "troupe/kinds.hpp"
@@ -46,7 +47,9 @@ class simulated_actors {
   caf::actor_system_config config_;
   std::unique_ptr<caf::actor_system> system_;
   stepped_scheduler* scheduler_ = nullptr;  ///< `system_` owns it
+  std::shared_ptr<groups::query_pool> pool_;
   actors::processor_actor processor_;
+  std::string last_exit_;  ///< the reason, which is printed only when it changes
   bool has_exited_ = false;
 };
 
