@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "codec/group_name.hpp"
 #include "codec/status_texts.hpp"
 #include "groups/peers/fence.hpp"
 #include "groups/peers/peer_table.hpp"
@@ -141,8 +142,10 @@ codec::group_level peer_table::common_level(codec::group_level own) const {
   auto lowest = own;
   for (const auto& [id, node] : nodes_) {
     if (id == self_ || node.removed) continue;
-    // As one that --begin-incomplete has skipped, it may never start.
-    if (node.birth == 0 && node.added == 0) continue;
+    // The founding has met every other initial member, so --begin-incomplete has skipped this one.
+    if (node.birth == 0 && node.added == 0 && founding_of(codec::directory_group).is_founded) {
+      continue;
+    }
     const auto found = links_.find(id);
     if (found == links_.end()) return codec::oldest_live_level;
     lowest = std::min(lowest, found->second.level.value_or(codec::oldest_live_level));

@@ -65,6 +65,7 @@ class MemberUpgradeTest(unittest.TestCase):
             wait_until(lambda at=group: self.roles(at) == (list(ids), []), f"{group} on {ids}")
 
     def check_load(self, *ids):
+        self.tenants.nodes = self.cluster.running()
         self.tenants.check(self, lambda voters: voters == list(ids))
         self.puts.stop()
         for node in self.cluster.nodes[:2]:

@@ -130,6 +130,8 @@ TEST_CASE("the directory takes over by itself only if the fixed groups have its 
 
 TEST_CASE("a node that was skipped and has never been seen does not hold the feature level") {
   groups::peer_table table({{node_id{1}, "h:1"}, {node_id{2}, "h:2"}}, {}, node_id{1});
+  CHECK(table.common_level(codec::newest_group_level) == codec::oldest_live_level);
+  table.set_founding(directory_group, {.start = {}, .is_founded = true});
   CHECK(table.common_level(codec::newest_group_level) == codec::newest_group_level);
   REQUIRE_FALSE(table.meet(node_id{2}, 102, {}));
   CHECK(table.common_level(codec::newest_group_level) == codec::oldest_live_level);
