@@ -114,6 +114,9 @@ class role_change : public std::enable_shared_from_this<role_change> {
   }
 
   void before_take_over() {
+    if (!asked_.group.empty() && !via_.groups->find(asked_.group)) {
+      return finish({error_code::unknown_group, "this node has no group " + asked_.group, {}});
+    }
     const auto lost = removed_by(asked_.wanted);
     const auto is_up = [&](auto id) { return id == via_.facts->self || nodes().is_connected(id); };
     const auto is_member = [&](const auto& entry) {
