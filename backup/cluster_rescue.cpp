@@ -108,7 +108,7 @@ error cluster_rescue::prepare(const placement::node_list& lost) {
   if (directory_->mode() == placement_mode::paused) return {};
   const auto end = std::chrono::steady_clock::now() + directory_rescue_timeout;
   for (;;) {
-    auto why = try_directory_rescue();
+    auto why = try_directory_rescue(lost);
     if (why.code == error_code::ok) why = give_up_on_every_node(lost);
     if (why.code == error_code::ok || std::chrono::steady_clock::now() > end) return why;
     std::this_thread::sleep_for(directory_rescue_pause);
@@ -128,7 +128,7 @@ error cluster_rescue::give_up_on_every_node(const placement::node_list& lost) co
 }
 
 /// Every node chooses the same survivor, and its plan is valid once, so concurrent calls are safe.
-error cluster_rescue::try_directory_rescue() {
+error cluster_rescue::try_directory_rescue(const placement::node_list& lost) {
   raft::node_id best;
   nlohmann::json best_view;
   bool has_leader = false;
@@ -144,6 +144,14 @@ error cluster_rescue::try_directory_rescue() {
   }
   if (best.is_none() || best_view.at("present") == true) return {};
   if (has_leader) return {error_code::no_leader, "the directory still has a leader", {}};
+  // A survivor may have failed since the plan was confirmed, and must not be given up too.
+  for (const auto id : nodes_in(best_view.value("lost", nlohmann::json::array()))) {
+    if (placement::has(lost, id)) continue;
+    return {
+        error_code::no_leader,
+        "the directory has no quorum without node " + to_string(id) + ", which does not respond",
+        {}};
+  }
   const auto done =
       calls_.start(best, {{{"ask", "directory"}, {"plan", best_view.at("plan")}}}).wait();
   return done ? error{} : done.error();
@@ -159,6 +167,7 @@ call_result cluster_rescue::directory_view(const std::string& plan) const {
                        {"fading", view->quorum == quorum_state::fading},
                        {"term", view->last_term.value()},
                        {"index", view->last_index.value()},
+                       {"lost", json_of(view->lost)},
                        {"plan", view->plan}}};
 }
 

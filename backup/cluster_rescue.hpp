@@ -62,7 +62,7 @@ class cluster_rescue {
   /// What must precede the rescue of other groups than the directory, which lose the nodes `lost`.
   [[nodiscard]] error prepare(const placement::node_list& lost);
   [[nodiscard]] error give_up_on_every_node(const placement::node_list& lost) const;
-  [[nodiscard]] error try_directory_rescue();
+  [[nodiscard]] error try_directory_rescue(const placement::node_list& lost);
   /// Fails if one of the `recreated` shards is about to start from a state that a resharding built.
   [[nodiscard]] raft::expected<cluster_remains, error> remains(
       const placement::directory& state, const std::vector<std::string>& recreated = {});

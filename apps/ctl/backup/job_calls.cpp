@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "codec/bounded_json.hpp"
 #include "codec/group_name.hpp"
 
 namespace troupe::apps {
@@ -31,6 +32,21 @@ std::optional<rescue_view> member_view_in(const nlohmann::json& shown) {
                      shown.value("copy", false)};
 }
 
+job_node examine_directory(const session& s, const std::string& endpoint) {
+  const http_request request{
+      "GET", group_target(std::string(codec::directory_group_name)) + "/rescue", {}, {}};
+  const auto answer = s.client.ask(endpoint, request);
+  if (!answer) return {endpoint};
+  if (answer->status == 200) {
+    return {endpoint, member_view_in(read_json<nlohmann::json>(answer->body).value)};
+  }
+  auto why = failure_of(request, *answer);
+  // The first is a proxy's page for a node that is down.
+  if ((why.code.empty() && answer->status >= 500) || answer->status == 404) return {endpoint};
+  why.message = endpoint + ": " + why.message;
+  return {endpoint, std::nullopt, std::move(why)};
+}
+
 failure job_rejection(const std::string& endpoint, const http_request& request,
                       const http_answer& answer) {
   auto why = failure_of(request, answer);
@@ -45,11 +61,8 @@ failure job_rejection(const std::string& endpoint, const http_request& request,
 }  // namespace
 
 std::vector<job_node> nodes_by_directory(const session& s) {
-  const auto target = group_target(std::string(codec::directory_group_name)) + "/rescue";
   std::vector<job_node> all;
-  for (const auto& endpoint : s.client.endpoints()) {
-    all.push_back({endpoint, member_view_in(ask_for_json(s, endpoint, target))});
-  }
+  for (const auto& endpoint : s.client.endpoints()) all.push_back(examine_directory(s, endpoint));
   // Among those with a majority the order stays, so that an operator can choose the node.
   std::ranges::stable_sort(all, std::greater{}, [](const job_node& node) {
     const auto log = node.directory && !node.reaches_majority() ? *node.directory : rescue_view{};

@@ -15,6 +15,7 @@ namespace troupe::apps {
 struct job_node {
   std::string endpoint;
   std::optional<rescue_view> directory{};  ///< none unless it responds, and is a member with data
+  std::optional<failure> trouble{};        ///< it runs, but has returned an error instead
 
   [[nodiscard]] bool reaches_majority() const {
     return directory && directory->quorum == quorum_state::present;

@@ -56,7 +56,9 @@ bool has_node(const json& numbers, std::uint64_t id) {
 raft::expected<std::vector<job_node>, failure> surviving_side(std::vector<job_node> nodes) {
   std::vector<rescue_view> members;
   std::vector<raft::node_id> reached;
-  for (const auto& [endpoint, view] : nodes) {
+  for (const auto& [endpoint, view, trouble] : nodes) {
+    // A node that has just started has no links yet, so the others take it for lost.
+    if (trouble) return raft::unexpected(*trouble);
     if (!view) continue;
     members.push_back(*view);
     reached.insert(reached.end(), view->reached.begin(), view->reached.end());
@@ -71,7 +73,7 @@ raft::expected<std::vector<job_node>, failure> surviving_side(std::vector<job_no
 }
 
 outcome check_lost_nodes(const json& plan, const std::vector<job_node>& nodes) {
-  for (const auto& [endpoint, view] : nodes) {
+  for (const auto& [endpoint, view, trouble] : nodes) {
     if (!view || !has_node(plan.at("lost"), view->self.value())) continue;
     return not_yet("node " + to_string(view->self) + " runs at " + endpoint +
                    ", but the survivors cannot reach it: check the network and --members");
