@@ -15,7 +15,7 @@
 
 namespace troupe::groups {
 
-/// An additional base class of a backend: the time of its callers, which is virtual in a simulation.
+/// An additional base class of a backend: its callers' time, which is virtual in a simulation.
 class backend_clock {
  public:
   using time_point = std::chrono::steady_clock::time_point;
