@@ -7,6 +7,7 @@
 
 #include "cluster/directory/cluster_directory.hpp"
 #include "cluster/placement/wording.hpp"
+#include "cluster/planning/node_reports.hpp"
 #include "codec/feature.hpp"
 #include "codec/same_address.hpp"
 #include "groups/peers/next_book.hpp"
@@ -78,7 +79,17 @@ class node_change : public std::enable_shared_from_this<node_change> {
     // that disk. Only one that the directory's group has yet to add is known to have none.
     const bool is_being_added = !record_->has_registered() &&
                                 !nodes().configuration_of(placement::directory_group).contains(id_);
-    if (is_running || is_being_added) return add();
+    if (is_being_added || (is_running && is_placed())) return add();
+    if (!is_running) return remove_for_replacement();
+    // After a power failure, a node's connections stay open for a few seconds.
+    const auto decide = [self = shared_from_this()](const placement::cluster_reports& reports) {
+      reports.nodes.contains(self->id_) ? self->add() : self->remove_for_replacement();
+    };
+    collect_reports(via_.inside(), *via_.inside().others, decide, leader_question{true, {}});
+  }
+
+ private:
+  void remove_for_replacement() {
     if (rejects_address()) return;
     if (is_placed()) return remove_record();
     // During an upgrade it could be removed, but not added again: add() says so.
@@ -89,7 +100,6 @@ class node_change : public std::enable_shared_from_this<node_change> {
     });
   }
 
- private:
   [[nodiscard]] const peer_table& nodes() const { return *facts_->nodes; }
 
   [[nodiscard]] bool is_placed() const {

@@ -477,16 +477,7 @@ void replaced_disk(cluster& c) {
   destroy_safely(c, id);
   c.joiners.insert(id);
   const bool starts_first = c.w.below(2) == 0;
-  // After a power failure, its connections stay open for a while, and it passes for running.
-  const auto is_missed = [&] {
-    const auto reports = c.ask<placement::cluster_reports>(
-        other_than(c, {}), [](auto& n, const auto& done) { n.collect_reports(done); });
-    c.w.pass(timeout);
-    return reports && std::ranges::all_of(reports->nodes, [&](const auto& node) {
-             return placement::has(node.second.unreachable, id);
-           });
-  };
-  require(c.w.pass_until(is_missed, patience), "a destroyed node passes for running");
+  c.w.pass(c.w.up_to(4 * timeout));
   if (starts_first) c.start(id);
   const auto repaired_at = c.w.now() + (8 * timeout);
   disturb(c, {id});
