@@ -12,11 +12,16 @@ using namespace troupe::testing;
 struct options {
   bool may_lag = false;
   bool may_apply_late = false;
+  std::shared_ptr<int> applied = std::make_shared<int>(0);  ///< commands, by all replicas
 };
 
 class with_options final : public counting {
  public:
-  explicit with_options(options chosen) : counting("orders"), chosen_(chosen) {}
+  explicit with_options(options chosen) : counting("orders"), chosen_(std::move(chosen)) {}
+  reply apply(const command& c, state_batch& batch) override {
+    ++*chosen_.applied;
+    return counting::apply(c, batch);
+  }
   [[nodiscard]] bool followers_may_lag() const override { return chosen_.may_lag; }
   [[nodiscard]] bool followers_may_apply_late() const override { return chosen_.may_apply_late; }
 
@@ -24,7 +29,7 @@ class with_options final : public counting {
   options chosen_;
 };
 
-kind_definition orders(options chosen, bool is_in_actor) {
+kind_definition orders(const options& chosen, bool is_in_actor) {
   if (!is_in_actor) {
     return {"orders", [=](const group_context&) { return std::make_shared<with_options>(chosen); }};
   }
@@ -34,46 +39,56 @@ kind_definition orders(options chosen, bool is_in_actor) {
   });
 }
 
-/// Three nodes that have just acknowledged a write.
-struct written_cluster : virtual_cluster {
-  explicit written_cluster(const kind_definition& defined) : virtual_cluster(3, {}) {
+struct orders_cluster : virtual_cluster {
+  explicit orders_cluster(const kind_definition& defined) : virtual_cluster(3, {}) {
     start_all();
     for (const auto& [id, n] : nodes()) REQUIRE(add(id, defined).code == error_code::ok);
-    const auto writer = await_leader();
+    writer = await_leader();
     t.pass(1s);
-    for (const auto* text : {"first", "second"}) {
-      t.pass(100ms);
-      heard.clear();
-      propose(writer, text);
-      t.run();
-      REQUIRE(heard == std::vector{text + std::string(" ok")});
-    }
-    written = status(writer).core.commit;
   }
 
-  raft::log_index written;
+  /// Returns the write's index, once a message that left with its response has arrived.
+  raft::log_index write(const std::string& text) {
+    heard.clear();
+    propose(writer, text);
+    REQUIRE(t.pass_until([&] { return !heard.empty(); }));
+    REQUIRE(heard == std::vector{text + " ok"});
+    t.pass(network->latency);
+    return status(writer).core.commit;
+  }
+
+  raft::node_id writer;
 };
 
-TEST_CASE("a follower learns of a commit a tick later only if the processor allows that") {
+TEST_CASE("a follower learns of a commit at the next tick only if the processor allows that") {
   const bool is_in_actor = GENERATE(false, true);
   const bool may_lag = GENERATE(false, true);
   CAPTURE(is_in_actor, may_lag);
-  written_cluster c(orders({.may_lag = may_lag}, is_in_actor));
+  orders_cluster c(orders({.may_lag = may_lag}, is_in_actor));
   const auto follower = c.follower();
-  CHECK((c.status(follower).core.commit < c.written) == may_lag);
-  c.t.pass(20ms);
-  CHECK(c.status(follower).core.commit == c.written);
+  int delayed = 0;
+  // A round takes 23 ms, so the writes fall on every millisecond of the 10 ms tick.
+  for (int round = 0; round < 10; ++round) {
+    const auto written = c.write("a");
+    if (c.status(follower).core.commit < written) ++delayed;
+    c.t.pass(20ms);
+    CHECK(c.status(follower).core.commit == written);
+  }
+  CAPTURE(delayed);
+  CHECK((may_lag ? delayed >= 8 : delayed == 0));
 }
 
 TEST_CASE("a follower applies late only if the processor allows that, and before a query") {
   const bool is_in_actor = GENERATE(false, true);
   const bool may_apply_late = GENERATE(false, true);
   CAPTURE(is_in_actor, may_apply_late);
-  written_cluster c(orders({.may_apply_late = may_apply_late}, is_in_actor));
+  const options chosen{.may_apply_late = may_apply_late};
+  orders_cluster c(orders(chosen, is_in_actor));
   const auto follower = c.follower();
-  const auto core = c.status(follower).core;
-  REQUIRE(core.commit == c.written);
-  CHECK((core.applied < c.written) == may_apply_late);
+  c.write("first");  // the first after a pause is always applied at once
+  REQUIRE(*chosen.applied == 3);
+  c.write("second");
+  CHECK(*chosen.applied == (may_apply_late ? 4 : 6));
   CHECK_THAT(c.state_of(follower), Catch::Contains("first=1 second=1"));
 }
 

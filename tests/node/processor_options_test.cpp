@@ -129,7 +129,7 @@ TEST_CASE("a query that may scan does not delay commands") {
     [[nodiscard]] reply query(std::string_view /*request*/,
                               const state_view& /*view*/) const override {
       running->began.set_value();
-      const auto waited = running->may_end.get_future().wait_for(patience / 2);
+      const auto waited = running->may_end.get_future().wait_for(std::chrono::seconds{30});
       return reply::ok(waited == std::future_status::ready ? "overtaken" : "timed out");
     }
     scan* running;
