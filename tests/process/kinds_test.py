@@ -254,7 +254,7 @@ class RecoveryTest(KindsCase):
         cluster = self.start(1)
         self.fill(cluster, 20)
         node = cluster.nodes[0]
-        node.kill()
+        node.terminate()  # After a kill, only the kind's processor could apply the last write.
         node.program = program("module_server")
         cluster.start()
 
