@@ -355,8 +355,9 @@ member_step next_member_step(const placement::directory& state,
   const group_record* scope = nullptr;
   if (!asked.group.empty() && asked.group != codec::directory_group_name) {
     const auto* id = placement::lookup(state.group_ids, asked.group);
-    if (id == nullptr)
+    if (id == nullptr) {
       return ending_in(error_code::unknown_group, "there is no group " + asked.group);
+    }
     scope = &state.groups.at(*id);
   }
   return role_rules(state, reports, asked, scope).next();

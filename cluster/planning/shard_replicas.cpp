@@ -153,8 +153,9 @@ group_ids shard_replicas::missing() const {
   group_ids ids;
   node_.host->read_directory([&](const placement::directory& state) {
     for (const auto& [id, group] : state.groups) {
-      if (group.is_placed() && group.counts_on(node_.self) && !running_.contains(id))
+      if (group.is_placed() && group.counts_on(node_.self) && !running_.contains(id)) {
         ids.insert(id);
+      }
     }
   });
   return ids;

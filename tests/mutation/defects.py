@@ -283,7 +283,7 @@ OPERATIONS_DEFECTS = [
         (FOUNDER, "(own->storage != 0 && own->storage != storage)",
          "(!PLANTED && own->storage != 0 && own->storage != storage)")]),
     Defect("founded_without_confirmation", "a node founds a group before all have confirmed", [
-        (FOUNDER, "  if (is_unanimous) found(", "  if (PLANTED || is_unanimous) found(")]),
+        (FOUNDER, "  if (!is_unanimous) return;", "  if (!PLANTED && !is_unanimous) return;")]),
     Defect("confirmed_value_dropped", "a new electorate ignores what an earlier one confirmed", [
         (FOUNDER, "= latest ? latest->value", "= !PLANTED && latest ? latest->value")]),
     Defect("foundings_not_compared", "replicas of different foundings exchange messages", [

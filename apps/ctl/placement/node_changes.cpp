@@ -308,7 +308,7 @@ raft::expected<bool, failure> replace_voter(session& s, std::uint64_t id,
                                             const std::vector<std::string>& ignored) {
   avoid_endpoints_of(s, id);
   const auto step = node_step("POST", id, "/replace" + ignore_query(ignored), address);
-  const auto added = repeat_step(s, step, progress_lines(s, true));
+  auto added = repeat_step(s, step, progress_lines(s, true));
   if (!added && added.error().code == "refused") {
     // The previous release replaces nodes only with placement. This request changes nothing.
     const auto probe = send_for_json(s, {"POST", "/admin/v1/members", {}, {}});

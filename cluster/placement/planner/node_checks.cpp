@@ -57,8 +57,9 @@ raft::expected<drain_status, rejection> check_drain(const directory& state,
   for (const auto& group : table.groups()) {
     const auto& record = *group.record;
     if (group.report != nullptr && group.report->leader == node) ++status.leaders_left;
-    if (!(record.is_placed() ? record.counts_on(node) : has(record.possible_voters, node)))
+    if (!(record.is_placed() ? record.counts_on(node) : has(record.possible_voters, node))) {
       continue;
+    }
     ++status.groups_left;
     if (is_abandoned(assumed, record)) {
       // The nodes that have its processor may only be cut off.
