@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "actors/callback.hpp"
 #include "backup/backup_survey.hpp"
 #include "backup/cluster_survey.hpp"
 #include "backup/directory_calls.hpp"
@@ -30,7 +31,7 @@ class backup_saver {
   backup_saver(node& on, durable::app_views& views, backup_order order, const backup_sink& sink)
       : node_(on), views_(views), order_(std::move(order)), sink_(sink) {}
   ~backup_saver() {
-    for (const auto& [app, view] : of_apps_) views_.drop(view.name);
+    for (const auto& app : of_apps_) actors::call_back([&] { views_.drop(app.second.name); });
   }
   backup_saver(const backup_saver&) = delete;
   backup_saver& operator=(const backup_saver&) = delete;
@@ -332,8 +333,9 @@ class backup_saver {
     for (std::uint64_t number = 0; why.code == error_code::ok && !seen.is_last; ++number) {
       const auto part = part_of(view, shard, exported, number);
       if (!part) return {part.error().code, group + ": " + part.error().message, {}};
-      if (!read_part(*part, seen))
+      if (!read_part(*part, seen)) {
         return {error_code::refused, group + ": a part is malformed", {}};
+      }
       why = send(job_message::part, *part);
     }
     return why;

@@ -26,8 +26,9 @@ bool job_stream_reader::feed(std::string_view bytes, const visitor& visit) {
     const auto size = codec::load_big_endian<std::uint32_t>(&rest[1]);
     if (size > job_body_bytes_max) return false;
     if (rest.size() - job_header_bytes < size) break;
-    if (!visit(static_cast<job_message>(rest[0]), rest.substr(job_header_bytes, size)))
+    if (!visit(static_cast<job_message>(rest[0]), rest.substr(job_header_bytes, size))) {
       return false;
+    }
     rest.remove_prefix(job_header_bytes + size);
   }
   unfinished_.erase(0, unfinished_.size() - rest.size());

@@ -181,8 +181,9 @@ raft::expected<schema, error> check_declared(const declare_command& declare, con
     }
   }
   auto conflict = check_separators_at(*declared, codec::applied_level());
-  if (conflict.code == error_code::ok)
+  if (conflict.code == error_code::ok) {
     conflict = check_tables_at(*declared, codec::applied_level());
+  }
   if (conflict.code == error_code::ok && stored != nullptr) {
     conflict = check_compatible(*stored, *declared, rule);
   }

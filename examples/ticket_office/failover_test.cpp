@@ -90,7 +90,8 @@ TEST_CASE("a session issues tickets in order under random faults, in virtual tim
   }
   cluster.heal();
   for (int number = 1; auto& ticket : issued) {
-    CHECK(cluster.await(std::move(ticket)).value().data.view() == std::to_string(number++));
+    const auto reply = cluster.await(std::move(ticket));
+    CHECK(reply.value().data.view() == std::to_string(number++));
   }
 }
 // NOLINTEND(bugprone-chained-comparison)

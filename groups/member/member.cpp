@@ -484,7 +484,7 @@ void member::postpone(propose_request&& r) {
   decline(std::move(r), raft::refusal{});
 }
 
-void member::postpone(std::vector<query_request> queries) {
+void member::postpone(const std::vector<query_request>& queries) {
   for (const auto& q : queries) q.done->decline({});
 }
 
@@ -670,7 +670,7 @@ void member::follow_read_lag(clock::time_point now) {
   if (!lag_.is_waiting()) return;
   auto moved = lag_.update(core().commit(), now, std::bind_front(&member::serve_queries, this));
   publish_service();  // first, so that the forwarder does not bring them back
-  postpone(std::move(moved));
+  postpone(moved);
 }
 
 const actors::replicator_actor& member::replicator_for(raft::node_id follower) {

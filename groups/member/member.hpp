@@ -118,7 +118,7 @@ class member {
   void propose_together(std::vector<propose_request> batch, clock::time_point now);
   void accept(std::vector<propose_request>& batch, const raft::proposed& at, clock::time_point now);
   void decline(propose_request&& r, const raft::refusal& why) const;
-  static void postpone(std::vector<query_request> queries);
+  static void postpone(const std::vector<query_request>& queries);
 
   bool handle_output(clock::time_point now);
   void role_changed(const raft::soft_state& soft, clock::time_point now);

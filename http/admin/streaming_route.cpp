@@ -62,8 +62,9 @@ class message_stream : public std::enable_shared_from_this<message_stream> {
     wake();
   }
   void wake() {
-    if (!std::exchange(is_writing_, true))
+    if (!std::exchange(is_writing_, true)) {
       call_->post([self = shared_from_this()] { self->write(); });
+    }
   }
 
   void write() {

@@ -29,10 +29,10 @@ TEST_CASE("a replica of a kind's group quotes its exact name when it declines a 
 
   auto expected = error_code::no_leader;
   SECTION("it knows no leader") {
-    entry->set_actor(*g.member);
+    entry->set_actor(g.member);
   }
   SECTION("it knows the leader") {
-    entry->set_actor(*g.member);
+    entry->set_actor(g.member);
     g.from(2, raft::term{1}, raft::heartbeat_request{});
     expected = error_code::not_leader;
   }

@@ -120,8 +120,9 @@ TEST_CASE("a declined request that only the leader can do goes there, or its sen
   CHECK(step(relay, {leader}) == route_step{action::send, leader});
   CHECK(step(peer, {leader}) == route_step{action::redirect, leader});
   CHECK(step(client, {leader}) == route_step{action::redirect, leader});
-  for (const auto from : {client, peer, relay})
+  for (const auto from : {client, peer, relay}) {
     CHECK(step(from, {{}, true}).action == action::fail);
+  }
 }
 
 TEST_CASE("a declined query waits, but that of another node not for a restart") {

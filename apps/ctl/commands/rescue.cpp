@@ -98,8 +98,9 @@ raft::expected<offered_plan, failure> ask_for_plan(session& s, const rescue_argu
       break;
     }
     offered_plan plan{node.endpoint, read_json<json>(*body).value, std::move(discovered)};
-    if (auto fits = check_lost_nodes(plan.shown, nodes); !fits)
+    if (auto fits = check_lost_nodes(plan.shown, nodes); !fits) {
       return raft::unexpected(fits.error());
+    }
     return plan;
   }
   return raft::unexpected(reported);
@@ -209,8 +210,9 @@ raft::expected<json, failure> carry_out_plan(const session& s, const rescue_argu
   const auto done = call_job(s, plan.endpoint, {"POST", "/admin/v1/rescue", body.dump(), {}}, take);
   if (done) return last;
   const auto& why = done.error();
-  if (!last.is_null() || why.exit_code == exit_outcome_unknown)
+  if (!last.is_null() || why.exit_code == exit_outcome_unknown) {
     return unfinished_rescue(why.message);
+  }
   if (why.code == "refused") return json();
   return raft::unexpected(why);
 }

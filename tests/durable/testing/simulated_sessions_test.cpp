@@ -109,7 +109,10 @@ TEST_CASE("a simulated session keeps the order of commands that are in flight to
     }
     cluster.run_for(1ms * round);
     cluster.restart(cluster.leader());
-    for (auto& each : replies) CHECK((cluster.await(std::move(each)) || !has_session));
+    for (auto& each : replies) {
+      const auto replied = cluster.await(std::move(each));
+      CHECK((replied || !has_session));
+    }
   }
   CHECK((text_in(cluster) == sent) == has_session);
 }

@@ -68,14 +68,17 @@ int count_in(simulation& cluster) {
 void count_through_faults(simulation& cluster) {
   const auto through = cluster.await(session::open(cluster.group())).value();
   for (int round = 0; round < 10; ++round) {
-    std::vector<std::future<result>> replies;
-    for (int i = 0; i < 20; ++i) replies.push_back(through.propose("", {.timeout = 5min}));
+    std::vector<std::future<result>> replies(20);
+    for (auto& each : replies) each = through.propose("", {.timeout = 5min});
     cluster.run_for(1ms * round);
     cluster.kill(cluster.leader());
     cluster.random_faults(3s);
     cluster.heal();
     int expected = round * 20;
-    for (auto& each : replies) REQUIRE(number_in(cluster.await(std::move(each))) == ++expected);
+    for (auto& each : replies) {
+      const auto replied = cluster.await(std::move(each));
+      REQUIRE(number_in(replied) == ++expected);
+    }
   }
   cluster.run_for(5s);
   CHECK(count_in(cluster) == 200);
