@@ -9,8 +9,10 @@ import socket
 import struct
 import subprocess
 import unittest
+from concurrent import futures
 
 import bank
+import file_gate
 from backup_test import hashes, value_of
 from cluster import KV, Cluster
 from ctl import ctl, ctl_json, start_ctl
@@ -143,6 +145,33 @@ class BackupStreamTest(unittest.TestCase):
         for order in {"groups": 1}, {"head": "x", "saved": 0}, {"saved": 99, **head}:
             self.assertEqual(client.request("POST", "/admin/v1/backup", json.dumps(order)).status,
                              400, order)
+
+    def test_a_node_that_is_cut_off_while_it_holds_an_app_leaves_the_backup_to_another(self):
+        cluster = ShardedCluster(3, 2, flags=["--disk-stall-max-ms", "0"])
+        saver, *others = cluster.nodes
+        for node in others:
+            file_gate.prepare(node)
+            node.prefix.append("BANK_SHARDS=2")
+        self.begin(cluster)
+        bank.open_accounts(saver)
+        bank.audit(saver)
+
+        def log_end():
+            return max(node.group("bank:0")["last"] for node in cluster.nodes)
+
+        before = log_end()
+        order = json.dumps({"groups": ["bank"], "needs_majority": True, "timeout_ms": 5_000})
+        with contextlib.ExitStack() as held, contextlib.closing(saver.client()) as client:
+            for node in others:
+                held.enter_context(file_gate.Gate(node, lambda one: one.path.startswith("log")))
+            pool = held.enter_context(futures.ThreadPoolExecutor())
+            answer = pool.submit(client.request, "POST", "/admin/v1/backup", order)
+            wait_until(lambda: log_end() > before, "the hold")
+            for node in others:
+                node.kill()
+            sent = [each for each in messages_in(answer.result().body) if each[0] != b"w"]
+        self.assertEqual([kind for kind, _ in sent], [b"f"])
+        self.assertEqual(json.loads(sent[0][1])["code"], "unreachable")
 
     def test_a_slow_reader_holds_back_the_node_and_memory_does_not_grow(self):
         cluster = self.begin(Cluster(1))

@@ -1,10 +1,12 @@
 """Backups that may be missing writes: docs/how-to/back-up.md."""
 
+import json
 import os
 import pathlib
 import unittest
 
 import bank
+import file_gate
 from cluster import KV, Cluster
 from ctl import ctl, ctl_json
 from port_forward import port_forward
@@ -63,6 +65,27 @@ class IncompleteBackupTest(unittest.TestCase):
         with port_forward(joining) as only:
             self.assertEqual(ctl(only, "backup", file, timeout="2").returncode, 3)
         self.assertFalse(file.exists())
+
+    def test_a_node_that_is_linked_but_knows_of_no_directory_makes_no_complete_backup(self):
+        cluster = self.enterContext(ShardedCluster(1, shards=2))
+        cluster.start()
+        first, joining = cluster.nodes[0], cluster.add_node("--join")
+        file_gate.prepare(joining)
+        joining.prefix.append("BANK_SHARDS=2")
+        joining.start()
+        wait_until(lambda: joining.get_json("/admin/v1/node"), "the new node")
+        file = pathlib.Path(cluster.directory) / "backup"
+        # It can store neither a founding nor an entry.
+        with file_gate.Gate(joining, lambda one: one.path.startswith(("foundings", "log"))), \
+                port_forward(joining) as only:
+            cluster.try_ctl("member", "add", joining.id, joining.peer_address,
+                            at=first.http_address, timeout="3")
+            wait_until(lambda: "link to node 1 is up" in joining.log.read_text(), "the link")
+            done = ctl(only, "--output", "json", "backup", file, timeout="3")
+        self.assertEqual(done.returncode, 3, done.stderr)
+        saved = json.loads(done.stdout)
+        self.assertIn(KV, [group["group"] for group in saved["groups"]])
+        self.assertIn("cluster:directory", saved["incomplete"])
 
     def restore_incomplete(self, cluster, is_shard_lost=False):
         """Returns a new cluster with a backup of what is left of this one, and its warnings."""

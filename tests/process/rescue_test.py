@@ -5,6 +5,7 @@ import subprocess
 import unittest
 
 import network
+from actor_routes_test import request
 from cluster import KV, LOOPBACK, Cluster, free_port
 from ctl import ctl, ctl_json
 from ctl_accounts_test import AUTH
@@ -12,6 +13,7 @@ from http_client import kv_target
 from levels import wait_for_level
 from programs import program
 from waiting import PATIENCE_S, wait_until
+from worker_operations_test import register
 
 RESCUE = f"/admin/v1/groups/{KV}/rescue"
 
@@ -277,12 +279,12 @@ class RescueTest(unittest.TestCase):
         self.assertEqual(client.request("POST", "/admin/v1/rescue", current).json()["code"],
                          "refused")
 
-    def begin_in_network(self):
+    def begin_in_network(self, size=3):
         if reason := network.why_not():
             self.skipTest(reason)
-        paths = self.enterContext(network.Network(3))
+        paths = self.enterContext(network.Network(size))
         self.enterContext(paths.hub.entered())
-        self.cluster = self.enterContext(Cluster(3, ("--insecure-listen",), paths.homes))
+        self.cluster = self.enterContext(Cluster(size, ("--insecure-listen",), paths.homes))
         self.cluster.start()
         self.token = []
         return paths, self.cluster.nodes
@@ -291,6 +293,8 @@ class RescueTest(unittest.TestCase):
         paths, (alone, *others) = self.begin_in_network()
         for node in others:
             paths.cut(alone.id, node.id)
+        # It is the first endpoint, and has not noticed yet.
+        self.ask("backup", f"{self.cluster.directory}/backup")
         self.await_loss(alone)
         self.put("late", others[0])
         self.ask("backup", f"{self.cluster.directory}/backup")
@@ -307,6 +311,37 @@ class RescueTest(unittest.TestCase):
         self.assertIn("node 1 runs at", self.ask("rescue", "--yes", code=3, timeout="5"))
         for node in self.cluster.nodes:
             self.assertNotIn("rescued after entry", node.log.read_text())
+
+    def test_a_shard_on_nodes_that_are_only_cut_off_is_not_recreated(self):
+        paths, nodes = self.begin_in_network(6)
+        first = nodes[0]
+        self.assertEqual(register(first, "shop", shards=1).status, 200)
+        self.ask("placement", "enable")
+        self.ask("placement", "pause")
+
+        def is_separated():
+            shown = first.get_json("/admin/v1/placement") or {"groups": []}
+            for group in shown["groups"]:
+                voters = [4, 5, 6] if group["name"] == "shop" else [1, 2, 3]
+                if group["voters"] != voters:
+                    request(first, "POST", f"/admin/v1/groups/{group['name']}/move",
+                            json.dumps({"voters": voters}))
+                    return False
+            return shown.get("converged")
+
+        def is_to_be_recreated():
+            plan = first.get_json("/admin/v1/rescue/plan?recreate=true") or {}
+            return [plan.get(name) for name in ("groups", "lost", "recreated")] == [
+                [], [4, 5, 6], ["shop"]]
+
+        wait_until(is_separated, "the shard apart from all other groups")
+        for one in 1, 2, 3:
+            for other in 4, 5, 6:
+                paths.cut(other, one)
+        wait_until(is_to_be_recreated, "the plan")
+        self.assertRegex(self.ask("rescue", "--yes", "--recreate-empty", code=3, timeout="5"),
+                         "node [456] runs at")
+        self.assertTrue(is_to_be_recreated())
 
     def test_an_administrator_signs_in_and_rescues_a_node_that_started_alone(self):
         left, *lost = self.begin(flags=AUTH)
