@@ -210,8 +210,8 @@ class role_change : public std::enable_shared_from_this<role_change> {
   void change_groups(const std::vector<std::string>& names, const codec::membership_request& wanted,
                      error outcome) {
     if (outcome.code != error_code::ok) progress_ = change_progress::begun;
-    const actors::gather<error> all([self = shared_from_this()](const error& why) { self->finish(why); },
-                                    std::move(outcome));
+    const actors::gather<error> all(
+        [self = shared_from_this()](const error& why) { self->finish(why); }, std::move(outcome));
     for (const auto& name : names) {
       via_.backend->change(name, wanted, group_change_timeout, [all](const result& r) {
         if (!r) all.update([&](error& why) { why = r.error(); });
