@@ -244,9 +244,15 @@ void batch_applied(self_pointer self, apply_done& done) {
              to_string(done.applied));
     state.hold_pause.reset();
   }
+  // A former leader's expiry may still follow, and deal with what is due at this index.
+  const bool is_behind_own_term =
+      state.elected && std::ranges::none_of(state.applying, [&](const auto& e) {
+        return e->index <= done.applied && e->term >= state.elected->state.term;
+      });
   // Before the callers hear of it: what they ask next finds a member that knows.
-  send_urgent(state.options.member, applied{done.applied, self->clock().now() - state.handed_over,
-                                            state.wants_next_due, done.next_due});
+  send_urgent(state.options.member,
+              applied{done.applied, self->clock().now() - state.handed_over,
+                      state.wants_next_due && !is_behind_own_term, done.next_due});
   auto reply_at = done.replies.begin();
   for (const auto& e : state.applying) {
     const auto last = std::min(e->last(), done.applied);
