@@ -103,6 +103,15 @@ void list_missing_shards(const cluster_parts& node, const placement::directory& 
   }
 }
 
+/// Without placement, no group depends on the directory's quorum. But one tenant does not decide a
+/// node's readiness, so with only kinds nothing else would show that it is cut off or removed.
+bool has_only_kinds(const placement::directory& state, const std::vector<group_entry_ptr>& local) {
+  return std::ranges::any_of(state.apps, [](const auto& app) { return app.second.is_kind(); }) &&
+         std::ranges::all_of(local, [](const auto& entry) {
+           return entry->is_of_kind() || entry->id() == placement::directory_group;
+         });
+}
+
 }  // namespace
 
 bool is_used_by_program(const cluster_parts& node, const std::string& name) {
@@ -120,11 +129,10 @@ readiness_scope scope_of_readiness(const cluster_parts& node,
     scope.replicas = node.groups->all();
     list_missing_apps(node, state, expects_directory(*node.facts->nodes, scope.replicas),
                       scope.missing);
+    const bool needs_directory = state.mode != placement::placement_mode::every_node ||
+                                 has_only_kinds(state, scope.replicas);
     std::erase_if(scope.replicas, [&](const group_entry_ptr& entry) {
-      // Until placement is enabled, no group depends on the directory's quorum.
-      if (entry->id() == placement::directory_group) {
-        return state.mode == placement::placement_mode::every_node;
-      }
+      if (entry->id() == placement::directory_group) return !needs_directory;
       if (!entry->is_shard()) return false;
       const auto app = node.apps->find(entry->app());
       if (const auto* group = placement::lookup(state.groups, entry->id())) {

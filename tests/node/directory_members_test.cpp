@@ -252,7 +252,9 @@ TEST_CASE("a program that has only a kind grows from one node to three, and shri
   write_seven(c.at(2), "tenant:b");
   // The first node removes itself.
   for (const auto& [via, gone] : {std::pair{1U, 1U}, std::pair{3U, 2U}}) {
+    REQUIRE(eventually([&] { return cluster::reasons_of(c.at(gone)).empty(); }));
     REQUIRE(c.at(via).remove_node(node_id{gone}).get().message.empty());
+    REQUIRE(eventually([&] { return !cluster::reasons_of(c.at(gone)).empty(); }));
     c.stop(node_id{gone});
   }
   for (const auto* group : {"tenant:a", "tenant:b"}) await_sum(c.at(3), "7", group);
