@@ -90,12 +90,13 @@ TEST_CASE("the planner activates a version that all nodes have") {
   CHECK(eventually([&] { return directory_on(c.at(1)).apps.at("shop").active_version == 2; }));
 }
 
-TEST_CASE("the planner asks for reports only once placement is enabled") {
+TEST_CASE("the planner asks for reports of groups only once placement is enabled") {
   const auto requests = std::make_shared<std::atomic<int>>(0);
   cluster c(3);
   for (auto& [id, n] : c.nodes()) {
-    n->inside().others->serve("#report", [requests](const raft::bytes&, const completion& done) {
-      ++*requests;
+    n->inside().others->serve("#report", [requests](const raft::bytes& asked, const auto& done) {
+      // With this letter, it asks only which leaders a node wants.
+      if (!asked.view().contains('b')) ++*requests;
       done(response{});
     });
     add_shop(*n);

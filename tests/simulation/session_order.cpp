@@ -142,8 +142,8 @@ class session_world {
     if (known != nullptr) {
       if (known->how == verdict::applied) return response{raft::bytes(known->text), {}, {}};
       const bool is_limited = known->how == verdict::limited;
-      return failure(is_limited ? error_code::overloaded : error_code::invalid_argument,
-                     known->text);
+      const auto code = is_limited ? error_code::overloaded : error_code::invalid_argument;
+      return raft::unexpected(error{code, known->text, {}, known->reason});
     }
     if (entries_ <= ordered_from_) unordered_through_ = submitted_;
     require(applied_.insert(header.sequence).second, "a session applies a command once");
