@@ -77,8 +77,8 @@ TEST_CASE("the largest caller gives way at any limit, except that of one actor")
   const auto gate = std::make_shared<caller_gate>();
   const completion ignore = [](const result&) {};
   for (int i = 0; i < 4; ++i) REQUIRE(gate->admit_call("ann", ignore));
-  gate->admit_call("bo", ignore)(
-      raft::unexpected(error{error_code::overloaded, "actor t/k has more than 8 bytes", {}}));
+  gate->admit_call("bo", ignore)(raft::unexpected(
+      error{error_code::overloaded, "the inbox is full", {}, error_reason::app_busy}));
   CHECK(gate->admit_call("ann", ignore));
   CHECK(is_shared_limit({error_code::overloaded, "more than 9 queries are waiting", {}}));
 }
