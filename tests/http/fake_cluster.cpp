@@ -241,7 +241,7 @@ result fake_cluster::perform(const asked& what, const raft::bytes& data) {
     static_cast<void>(write->commit({index, raft::term{1}, {}}));
     m.applier->committed();
   }
-  if (!r.success) return raft::unexpected(error{error_code::refused, r.error, {}});
+  if (!r.success) return raft::unexpected(error{error_code::refused, r.error, {}, r.reason});
   return response{raft::bytes(std::move(r.data)), index, raft::term{1}};
 }
 

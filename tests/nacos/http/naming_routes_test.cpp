@@ -82,7 +82,7 @@ TEST_CASE("failed writes are 500 in plain text, so that clients try the next ser
   const std::string mixing =
       "errCode: 400, errMsg: Current service g@@s is ephemeral service, can't register "
       "persistent instance. ";
-  s.cluster->fail_with(error{error_code::refused, mixing, {}});
+  s.cluster->fail_with(error{error_code::refused, mixing, {}, error_reason::conflict});
   CHECK(c.enroll().status == 400);
   CHECK(c.enroll().body == mixing);
 }
