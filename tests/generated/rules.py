@@ -73,6 +73,8 @@ def errors_show_their_cause(h: History) -> Violations:
         reasons, error = possible_reasons(h, each), each.error
         if not error and reasons & {"rejected", "run_exists"}:
             yield Violation("a call succeeds although it must fail", each.key, each.name)
+        if error and error["code"] == "overloaded":
+            reasons = {"app_busy"}  # such as a pause
         if error and (error["code"] == "refused" or error.get("reason")) and (
                 error.get("reason") not in reasons):
             yield Violation("an error has the wrong reason", each.key, each.name, str(error))

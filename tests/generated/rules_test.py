@@ -113,6 +113,12 @@ class Rules(unittest.TestCase):
         with self.breaks("an error has the wrong reason"):
             error["reason"] = "rejected"
 
+    def test_only_an_overloaded_app_is_busy(self):
+        error = {"code": "overloaded", "reason": "app_busy"}
+        self.command("add", "a", error, id="m1")
+        with self.breaks("an error has the wrong reason"):
+            error["code"] = "refused"
+
     def test_a_finished_run_is_not_reported_as_missing(self):
         self.command("start", id="m1")
         cancel = self.command("cancel", error={"code": "refused", "reason": "run_finished"})
