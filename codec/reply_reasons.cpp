@@ -1,6 +1,7 @@
 #include "codec/reply_reasons.hpp"
 
 #include <array>
+#include <span>
 
 namespace troupe::codec {
 namespace {
@@ -27,6 +28,9 @@ constexpr auto known_messages = std::to_array<known_message>({
     {error_code::overloaded, "the group has its limit ",
      " recent callers; retry later or reuse a client", error_reason::too_many_callers},
     {error_code::refused, "from: the run's journal has been replaced", "", error_reason::conflict},
+});
+
+constexpr auto built_in_messages = std::to_array<known_message>({
     {error_code::refused, "kv: ", "", error_reason::unsupported},
     {error_code::refused, "specified service ", " already exists!", error_reason::exists},
     {error_code::refused, "service ", " not found!", error_reason::not_found},
@@ -34,15 +38,25 @@ constexpr auto known_messages = std::to_array<known_message>({
     {error_code::refused, "errCode: 400,", "", error_reason::conflict},
 });
 
-}  // namespace
-
-error_reason reason_in_message(error_code code, std::string_view message) {
-  for (const auto& known : known_messages) {
+error_reason reason_in(std::span<const known_message> table, error_code code,
+                       std::string_view message) {
+  for (const auto& known : table) {
     if (known.code == code && message.starts_with(known.start) && message.ends_with(known.end)) {
       return known.reason;
     }
   }
   return error_reason::unspecified;
+}
+
+}  // namespace
+
+error_reason reason_in_message(error_code code, std::string_view message) {
+  return reason_in(known_messages, code, message);
+}
+
+error_reason reason_of_built_in(const error& why) {
+  if (why.reason != error_reason::unspecified) return why.reason;
+  return reason_in(built_in_messages, why.code, why.message);
 }
 
 }  // namespace troupe::codec

@@ -57,6 +57,10 @@ struct propose_options {
   std::chrono::milliseconds timeout{10'000};
   /// If set, the command fails with term_mismatch unless the leader is in this term.
   std::optional<raft::term> expected_term{};
+
+  // Do not set these two. They are here so that they pass through a group_backend that wraps
+  // another; without the first, a session's header would be applied as part of the command.
+
   /// Internal: the command starts with a session header.
   bool in_session = false;
   /// Internal: records the stages of the write; a client ignores it. The caller keeps it alive in a

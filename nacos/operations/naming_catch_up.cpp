@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "codec/reply_reasons.hpp"
 #include "nacos/state/instance_metadata.hpp"
 #include "nacos/state/naming/naming_service_messages.hpp"
 
@@ -83,7 +84,7 @@ void naming_catch_up::before_first_ephemeral(const caller& by, const naming::ser
 
 refusal instance_group_failure(const error& why) {
   // Nacos reports these rules as unchecked exceptions, whose text carries the code.
-  const bool is_rule = why.reason == error_reason::conflict;
+  const bool is_rule = codec::reason_of_built_in(why) == error_reason::conflict;
   return is_rule ? invalid(why.message, nacos_code::server_error)
                  : failure_of(why, instances_group);
 }

@@ -1,6 +1,7 @@
 #include "processors/kv/messages.hpp"
 
 #include "codec/msgpack_head.hpp"
+#include "codec/reply_reasons.hpp"
 #include "durable/shard/storage/limits.hpp"
 #include "processors/payload.hpp"
 
@@ -159,7 +160,7 @@ bool is_erase(std::string_view bytes) {
 }
 
 error explained(error failure) {
-  if (failure.reason == error_reason::unsupported) {
+  if (codec::reason_of_built_in(failure) == error_reason::unsupported) {
     failure.message =
         "this request needs processors::key_value itself rather than a subclass on every node (" +
         failure.message + ")";

@@ -29,6 +29,15 @@ TEST_CASE("a message of 0.6.0 gives no reason with another code or ending") {
         error_reason::unspecified);
 }
 
+TEST_CASE("the words of a built-in group give no reason in a user's own rejection") {
+  const error why{error_code::refused, "service x not found!", {}};
+  CHECK(reason_in_message(why.code, why.message) == error_reason::unspecified);
+  CHECK(reason_in_message(error_code::refused, "kv: no such key") == error_reason::unspecified);
+  CHECK(codec::reason_of_built_in(why) == error_reason::not_found);
+  CHECK(codec::reason_of_built_in({why.code, why.message, {}, error_reason::conflict}) ==
+        error_reason::conflict);
+}
+
 TEST_CASE("a processor's rejection in a session cannot pass for a node's denial of access") {
   const auto [reason, text] = GENERATE(table<error_reason, std::string>(
       {{error_reason::access_denied, "no"}, {error_reason::unspecified, "authorization failed"}}));

@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "codec/reply_reasons.hpp"
 #include "nacos/http/naming/naming_handler.hpp"
 #include "nacos/http/naming/naming_pages.hpp"
 #include "nacos/http/naming/naming_routes.hpp"
@@ -85,13 +86,14 @@ void service_api::add_to(router& routes) {
 /// A refusal of the group's, in words that say which it was.
 response service_refused(const naming_dialect& says, const error& why) {
   if (why.code != error_code::refused) return says.failed(why, instances_group);
-  if (why.reason == error_reason::exists) {
+  const auto reason = codec::reason_of_built_in(why);
+  if (reason == error_reason::exists) {
     return says.refused(nacos_code::service_already_exist, why.message);
   }
-  if (why.reason == error_reason::not_found) {
+  if (reason == error_reason::not_found) {
     return says.refused(nacos_code::service_not_exist, why.message);
   }
-  if (why.reason == error_reason::not_empty) {
+  if (reason == error_reason::not_empty) {
     return says.refused(nacos_code::service_delete_failure, why.message);
   }
   return says.failed(why, instances_group);
