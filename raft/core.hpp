@@ -193,6 +193,9 @@ class core {
   /// Asks for a linearizable read (Thesis §6.4). Answered by output.reads or reads_failed. On a
   /// follower the leader is asked; refused when no leader is known.
   expected<void, refusal> read(read_id id);
+  /// Time may have passed that the ticks do not show, as during a suspend. Only a heartbeat round
+  /// that starts after the next tick gives a lease again.
+  void end_lease() { leases_from_ = now_ + 1; }
   /// Hands leadership to `to` (Thesis §3.10); given up after one election timeout.
   expected<void, refusal> transfer_leadership(node_id to);
   /// The cluster has begun elsewhere: first_election_needs_all has had its use.
@@ -431,6 +434,7 @@ class core {
   bool has_voted_ = false;             ///< for another member, whose outcome is not known yet
   std::vector<node_id> disconnected_;  ///< as link_changed() has reported
   std::uint64_t promised_until_ = 0;   ///< lease reads: until then no election of ours, no vote
+  std::uint64_t leases_from_ = 0;      ///< a read round that started earlier gives no lease
   std::uint64_t polls_ = 0;            ///< the number of the newest member_poll
   std::optional<raft::conflict> conflict_;  ///< once set, this replica takes no further part
 

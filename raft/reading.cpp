@@ -43,7 +43,8 @@ std::uint32_t core::lease_ticks() const {
 
 bool core::has_lease(const leader_state& l) const {
   return trusts_leases() && l.transferee.is_none() && !l.has_sent_timeout_now &&
-         reads_.has_confirmed() && now_ - reads_.confirmed_at_ticks() < lease_ticks();
+         reads_.has_confirmed() && reads_.confirmed_at_ticks() >= leases_from_ &&
+         now_ - reads_.confirmed_at_ticks() < lease_ticks();
 }
 
 // Before an entry of its own term is committed a leader does not know the commit index (Raft §8):

@@ -23,6 +23,9 @@ class processor_time {
 
   [[nodiscard]] bool is_timed() const { return timed_ != nullptr; }
 
+  /// The state may now be a restored one, whose time is before the last expiry.
+  void loaded() { expired_at_ = {}; }
+
   reply apply(const command& entry, state_batch& batch) {
     if (!entry.is_expiry) {
       expired_at_ = std::min(expired_at_, entry.time);  // an operator may have reset the time

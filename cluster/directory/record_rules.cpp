@@ -32,8 +32,8 @@ void correct_plain_groups(const placement::directory& state, const actual_groups
       continue;
     }
     auto peers = actual.configuration_of(id);
-    if (state.roles) peers = recorded_part(state, peers);
-    if (!are_recorded(state, peers.voters)) continue;
+    if (state.roles && peers.is_joint()) peers = raft::leave_joint(peers);
+    if (!are_recorded(state, (state.roles ? recorded_part(state, peers) : peers).voters)) continue;
     commands.emplace_back(state.roles ? placement::adopt_group{id, name, peers, std::nullopt}
                                       : adoption(id, name, peers.voters));
   }
@@ -98,18 +98,29 @@ void describe_members(const placement::directory& state, const actual_groups& ac
   }
 }
 
-/// Only if all fixed groups have the same members. A difference may be a restore's, or this node's
-/// replica may be behind, so then the first change of members takes over, with the leaders' word.
+/// Only if all fixed groups have the same members, and those are the directory's or have further
+/// voters: the previous release's tool promotes a node only in the fixed groups. Any other
+/// difference may be a restore's, or this node's replica may be behind, so then the first change of
+/// members takes over, with the leaders' word.
 void take_over_if_uniform(const placement::directory& state, const actual_groups& actual,
                           const raft::configuration& members, correction_list& commands) {
   if (members != recorded_part(state, members)) return;
   placement::take_over all;
+  std::optional<raft::configuration> common;
   for (const auto& [id, group] : state.groups) {
     if (group.is_placed() || !state.is_run(group)) continue;
-    if (actual.configuration_of(id) != members) return;
-    all.actual[id] = members;
+    const bool is_own = id == placement::directory_group;
+    const auto& peers = all.actual[id] = is_own ? members : actual.configuration_of(id);
+    if (is_own) continue;
+    if (common && peers != *common) return;
+    common = peers;
   }
-  if (all.actual.contains(placement::directory_group)) commands.emplace_back(std::move(all));
+  const bool is_uniform =
+      !common || (!common->is_joint() && common->members() == members.members() &&
+                  std::ranges::includes(common->voters, members.voters));
+  if (is_uniform && all.actual.contains(placement::directory_group)) {
+    commands.emplace_back(std::move(all));
+  }
 }
 
 void remove_leaving_nodes(const placement::directory& state, correction_list& commands) {

@@ -152,8 +152,15 @@ void check_member(node_id id, const member_report& report, const cluster_picture
 // ---- readiness ---------------------------------------------------------------------------------
 
 /// The voters of the node's leaderless groups that do not run with their data, as far as is known.
-node_set absent_voters(const node_report& node, const cluster_picture& cluster) {
+node_set absent_voters(const node_report& node, const std::vector<std::string>& reasons,
+                       const cluster_picture& cluster) {
   node_set voters;
+  // No report includes the directory's replica.
+  const std::string group(codec::directory_group_name);
+  const auto* directory = lookup(cluster.placement().groups, group);
+  if (directory != nullptr && std::ranges::contains(reasons, group, subject_of)) {
+    voters.insert(directory->possible_voters.begin(), directory->possible_voters.end());
+  }
   for (const auto& [name, replica] : node.replicas) {
     if (!replica.leader.is_none()) continue;
     voters.insert(replica.peers.voters.begin(), replica.peers.voters.end());
@@ -174,7 +181,7 @@ remedy remedy_for_no_leader(const node_report& node, const std::vector<std::stri
     return fix.offer("the other nodes have leaders: check the network between them and this node",
                      network);
   }
-  const auto absent = absent_voters(node, cluster);
+  const auto absent = absent_voters(node, reasons, cluster);
   if (absent.empty()) {
     fix.say("every voter is running");
   } else {

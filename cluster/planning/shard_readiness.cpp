@@ -104,11 +104,13 @@ void list_missing_shards(const cluster_parts& node, const placement::directory& 
 }
 
 /// Without placement, no group depends on the directory's quorum. But one tenant does not decide a
-/// node's readiness, so with only kinds nothing else would show that it is cut off or removed.
+/// node's readiness, so with only kinds nothing else would show that it is cut off or removed. A
+/// stand-in is always ready.
 bool has_only_kinds(const placement::directory& state, const std::vector<group_entry_ptr>& local) {
   return std::ranges::any_of(state.apps, [](const auto& app) { return app.second.is_kind(); }) &&
          std::ranges::all_of(local, [](const auto& entry) {
-           return entry->is_of_kind() || entry->id() == placement::directory_group;
+           return entry->is_of_kind() || entry->is_stand_in() ||
+                  entry->id() == placement::directory_group;
          });
 }
 
@@ -121,7 +123,8 @@ bool is_used_by_program(const cluster_parts& node, const std::string& name) {
 }
 
 readiness_scope scope_of_readiness(const cluster_parts& node,
-                                   const std::vector<unaccounted_replica>& unaccounted) {
+                                   const std::vector<unaccounted_replica>& unaccounted,
+                                   const std::set<std::string>& dispensable) {
   readiness_scope scope;
   node.cluster->read([&](const placement::directory& state) {
     list_missing_shards(node, state, scope.missing);
@@ -129,6 +132,9 @@ readiness_scope scope_of_readiness(const cluster_parts& node,
     scope.replicas = node.groups->all();
     list_missing_apps(node, state, expects_directory(*node.facts->nodes, scope.replicas),
                       scope.missing);
+    std::erase_if(scope.replicas, [&](const group_entry_ptr& entry) {
+      return !entry->is_shard() && dispensable.contains(entry->name());
+    });
     const bool needs_directory = state.mode != placement::placement_mode::every_node ||
                                  has_only_kinds(state, scope.replicas);
     std::erase_if(scope.replicas, [&](const group_entry_ptr& entry) {

@@ -2,6 +2,7 @@
 // shards. Independent of how replicas are asked. See docs/internals/placement.md. Never blocks.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -17,8 +18,10 @@ struct readiness_scope {
 /// Whether this node's program has added an app or a group with this name.
 bool is_used_by_program(const cluster_parts& node, const std::string& name);
 
+/// Leaves out the fixed groups that are `dispensable`.
 readiness_scope scope_of_readiness(const cluster_parts& node,
-                                   const std::vector<unaccounted_replica>& unaccounted);
+                                   const std::vector<unaccounted_replica>& unaccounted,
+                                   const std::set<std::string>& dispensable = {});
 
 /// Keeps the first reasons for each kind, and counts the others.
 std::vector<std::string> summed_up(const app_table& apps, std::vector<std::string> reasons);

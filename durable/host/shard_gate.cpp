@@ -44,7 +44,7 @@ void shard_gate::start(caf::actor_system& system) {
     if (const auto self = weak.lock()) self->tick();
   });
   loop_->start(system, [self = shared_from_this()](actors::loop_actor::time_point now) {
-    auto pause_ms = groups::voter_clocks::sample_interval_ms;
+    auto pause_ms = groups::clock_samples::interval_ms;
     // The driver may have lost a request or an attempt. A new one finds its work in the shard.
     if (!actors::contained("a shard's driver", [&] { pause_ms = self->take_turn(); })) {
       const std::lock_guard lock(self->work_mutex_);
@@ -132,7 +132,10 @@ error shard_gate::stamp(std::vector<raft::bytes>& commands) {
   lock.unlock();
   if (!is_live) return {error_code::no_leader, group_ + ' ' + std::string(not_live_text), {}};
   const leader_stamp now{cluster_time_ms(), lineage};
-  if (now.time_ms == 0) return {error_code::no_leader, "cluster time is unknown", {}};
+  if (now.time_ms == 0) {
+    node_clock_->want_samples(true);
+    return {error_code::no_leader, "cluster time is unknown", {}};
+  }
   for (auto& command : commands) {
     if (!needs_stamp(command.view())) continue;
     std::string stamped(command.view());
@@ -140,22 +143,6 @@ error shard_gate::stamp(std::vector<raft::bytes>& commands) {
     command = raft::bytes(std::move(stamped));
   }
   return {};
-}
-
-bool shard_gate::frees_space(std::string_view command) const {
-  const auto what = operation_of(command);
-  if (what == operation::cancel_effect) return true;
-  // Other commands can be large, and need no decoding.
-  if (what != operation::control && what != operation::resolve && what != operation::resolve_all) {
-    return false;
-  }
-  const auto sent = decode_command(command);
-  if (!sent) return false;
-  if (const auto* one = std::get_if<resolve_command>(&sent->command)) return !one->retry;
-  if (const auto* all = std::get_if<resolve_all_command>(&sent->command)) return !all->retry;
-  const auto action = std::get<control_command>(sent->command).action;
-  return action != actor_action::resume && action != actor_action::resume_type &&
-         action != actor_action::retry_run && action != actor_action::retry_steps_now;
 }
 
 bool shard_gate::finishes_deletion(std::string_view command) const {
@@ -202,8 +189,7 @@ void shard_gate::agreed(const codec::agreement& on) {
 }
 
 void shard_gate::configured(const raft::configuration& members) {
-  const auto next = members.is_joint() ? raft::leave_joint(members) : members;
-  clocks_->set_voters(next.voters, next.learners);
+  clocks_->set_voters(members.voters);
   loop_->wake();
 }
 

@@ -39,6 +39,12 @@ class closure {
     return !newest().empty() && 2 * peers.voters.size() <= newest().size();
   }
 
+  /// Whether a restore has demoted the node, and has yet to give it its vote back.
+  [[nodiscard]] bool has_demoted(raft::node_id learner) const {
+    return std::ranges::binary_search(newest(), learner) ||
+           std::ranges::binary_search(applied_, learner);
+  }
+
   /// For the entry from `now` to `target`. The group does not wait for a voter that is removed, so
   /// an operator who removes the lost ones opens it.
   [[nodiscard]] voters after(const raft::configuration& now, const raft::configuration& target,

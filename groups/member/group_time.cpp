@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "codec/time_stamp.hpp"
+#include "groups/member/command_checks.hpp"
 #include "groups/time/node_clock.hpp"
 
 namespace troupe::groups {
@@ -11,12 +12,12 @@ namespace troupe::groups {
 using timing = actors::monitored_state::timing;
 
 group_time::~group_time() {
-  if (has_joined_) replica_.node.time->unsubscribe(this);
+  if (!voters_.empty()) replica_.node.time->unsubscribe(this);
 }
 
 bool group_time::stamp(std::vector<raft::bytes>& commands, raft::entry_type& type) {
   if (replica_.data->time_use() == timing::none || !replica_.leads()) return true;
-  const auto time_ms = now_ms();
+  const auto time_ms = follow_voters() ? replica_.node.time->cluster_time_ms(this) : 0;
   if (time_ms == 0) return false;
   const auto kind = type == raft::entry_type::session ? codec::stamped_kind::session_command
                                                       : codec::stamped_kind::command;
@@ -31,16 +32,14 @@ void group_time::applied(const actors::applied& batch) {
   const auto due_ms = batch.next_due ? std::max<std::int64_t>(wanted, 1) : 0;
   if (std::cmp_equal(due_ms, due_ms_)) return;
   due_ms_ = static_cast<std::uint64_t>(due_ms);
-  wake_at(due_ms_);
+  if (follow_voters()) wake_at(due_ms_);
 }
 
 void group_time::update() {
-  if (replica_.data->time_use() != timing::timed) return;
-  join_clock();
-  if (due_ms_ == 0 || !replica_.leads() || replica_.is_closed()) return;
-  const auto time_ms = now_ms();
+  if (!follow_voters() || due_ms_ == 0 || !replica_.leads() || replica_.is_closed()) return;
+  const auto time_ms = replica_.node.time->cluster_time_ms(this);
   if (time_ms < due_ms_) return wake_at(due_ms_);
-  const bool is_disk_short = replica_.node.room->is_short();
+  const bool is_disk_short = !has_space_to_expire(replica_);
   if (!is_disk_short) {
     const std::vector expiry{codec::encode_stamped({codec::stamped_kind::expiry, time_ms})};
     if (const auto at = replica_.core->propose(expiry, std::nullopt, raft::entry_type::timed)) {
@@ -49,7 +48,7 @@ void group_time::update() {
       return wake_at(0);
     }
   }
-  wake_at(time_ms + (is_disk_short ? 5'000 : node_clock::recheck_ms));
+  wake_at(time_ms + (is_disk_short ? 1'000 : node_clock::recheck_ms));
 }
 
 void group_time::forget() {
@@ -57,23 +56,20 @@ void group_time::forget() {
   if (std::exchange(due_ms_, 0) != 0) wake_at(0);
 }
 
-std::uint64_t group_time::now_ms() {
-  join_clock();
-  return has_joined_ ? replica_.node.time->cluster_time_ms() : 0;
-}
-
 /// Followers too, so that a new leader continues from the time that all clocks had given.
-void group_time::join_clock() {
-  const bool is_timed = replica_.data->time_use() == timing::timed;
-  if (has_joined_ || !is_timed) return;
-  replica_.node.time->subscribe(this, *replica_.host.system);
-  has_joined_ = true;
-  replica_.node.time->keep_time();
+bool group_time::follow_voters() {
+  if (replica_.data->time_use() != timing::timed) return false;
+  auto voters = replica_.clock_voters(replica_.core->peers());
+  if (voters.empty()) return false;  // it waits to be added
+  if (voters == voters_) return true;
+  if (voters_.empty()) replica_.node.time->subscribe(this, *replica_.host.system);
+  voters_ = std::move(voters);
+  replica_.node.time->follow(this, voters_);
+  return true;
 }
 
 void group_time::wake_at(std::uint64_t time_ms) {
-  join_clock();
-  if (!has_joined_) return;
+  if (voters_.empty()) return;
   replica_.node.time->wake_at(
       this, time_ms, [self = replica_.host.self] { actors::send_urgent(self, actors::due{}); });
 }

@@ -27,13 +27,12 @@ class group_time {
   void forget();
 
  private:
-  /// 0 while it is unknown.
-  [[nodiscard]] std::uint64_t now_ms();
-  void join_clock();
+  /// False unless the processor is timed. The node's clock may be used only after it was true.
+  bool follow_voters();
   void wake_at(std::uint64_t time_ms);
 
   replica_parts& replica_;
-  bool has_joined_ = false;
+  std::vector<raft::node_id> voters_;  ///< that it follows; empty until it has subscribed
   std::uint64_t due_ms_ = 0;  ///< 0: nothing is due
   raft::log_index expiry_;    ///< the last that was appended; deadlines from before it are outdated
 };

@@ -110,8 +110,12 @@ void membership_changes::change(change_request&& r) {
   }
   if (!gate_.admit(core, wanted, r)) return;
 
+  const auto before = core.peers();
   const auto at = propose(wanted);
   if (!at) return decline(std::move(r), at.error());
+  if (replica_.entry && closes_group(r.wanted, before, core.peers())) {
+    replica_.entry->set_demoted_voters(before.voters);
+  }
   actors::log_as(replica_.spec.routine(), "group {}: changing its members at index {}", group,
                  to_string(at->first));
   if (stage.is_unfinished) {
@@ -285,7 +289,16 @@ void membership_changes::applied(const actors::reconfigured& entry) {
   std::erase_if(to_vote_, [&](raft::node_id id) { return !entry.peers.is_learner(id); });
   replica_.facts().nodes->follow(replica_.spec.id, entry.peers);
   agreement_.report();
-  if (replica_.spec.gate) replica_.spec.gate->configured(entry.peers);
+  if (replica_.entry) {
+    auto demoted = replica_.entry->demoted_voters();
+    std::erase_if(demoted, [&](raft::node_id id) {
+      return !entry.peers.is_learner(id) && !std::ranges::contains(entry.peers.learners_next, id);
+    });
+    replica_.entry->set_demoted_voters(std::move(demoted));
+  }
+  if (replica_.spec.gate) {
+    replica_.spec.gate->configured(raft::make_configuration(replica_.clock_voters(entry.peers)));
+  }
 }
 
 std::optional<closure::voters> membership_changes::read_addresses(const raft::bytes& context) {

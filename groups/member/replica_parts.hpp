@@ -3,10 +3,12 @@
 // Independent of those parts.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "actors/applying/monitored_state.hpp"
 #include "groups/member/closure.hpp"
@@ -43,6 +45,18 @@ struct replica_parts {
   [[nodiscard]] const node_facts& facts() const { return *node.facts; }
   [[nodiscard]] bool leads() const { return core->soft().role == raft::role::leader; }
   [[nodiscard]] bool is_closed() const { return closure.is_closed(core->peers()); }
+  /// The nodes whose clocks give the group's time. The voters that a restore has demoted still
+  /// count: otherwise one wrong clock could end all the restored leases.
+  [[nodiscard]] std::vector<raft::node_id> clock_voters(const raft::configuration& peers) const {
+    if (peers.learners.empty() && !peers.is_joint()) return peers.voters;
+    const auto demoted = entry ? entry->demoted_voters() : std::vector<raft::node_id>{};
+    auto nodes = peers.members();
+    std::erase_if(nodes, [&](raft::node_id id) {
+      return !peers.is_voter(id) && !closure.has_demoted(id) &&
+             !std::ranges::binary_search(demoted, id);
+    });
+    return nodes;
+  }
 
   /// Links a child actor to the group actor, so that each exits with the other.
   template <class Handle>

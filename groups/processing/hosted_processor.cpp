@@ -71,6 +71,10 @@ served_processor::served_processor(std::shared_ptr<processor> p)
 void served_processor::declare_options(actors::monitored_state& data) const {
   using timing = actors::monitored_state::timing;
   data.set_follower_options(followers_may_lag, followers_may_apply_late);
+  data.set_frees_space([held = std::weak_ptr(object)](std::string_view command) {
+    const auto alive = held.lock();
+    return alive && alive->frees_space(command);
+  });
   data.set_time_use(calls.is_timed() ? timing::timed : timing::none);
 }
 
@@ -119,6 +123,7 @@ bool hosted_processor::load(const std::function<bool()>& is_cancelled) {
     if (!served_->loads_aside) return true;
     return served_->newest_host == number_ && !(is_cancelled && is_cancelled());
   };
+  served_->calls.loaded();
   // Outside the hook, which would swallow a failure here and leave the processor unloaded.
   const auto view = data_->view();
   run_hook("loaded",

@@ -15,18 +15,19 @@ local_time read_local_time() {
 
 void share_cluster_time(neighbours& nodes, std::shared_ptr<clock_samples> samples) {
   serve_clock(nodes, [samples = std::move(samples)] {
-    return samples->cluster_time_ms(read_local_time().monotonic_ms);
+    return samples->cluster_time_ms(read_local_time());
   });
 }
 
-void sample_clocks(const neighbours& nodes, const std::shared_ptr<voter_clocks>& clocks) {
-  const std::chrono::milliseconds timeout{voter_clocks::round_trip_ms_max};
+void sample_clocks(const neighbours& nodes, const std::shared_ptr<clock_samples>& samples) {
+  const std::chrono::milliseconds timeout{clock_samples::round_trip_ms_max};
   const auto sent_ms = read_local_time().monotonic_ms;
-  for (const auto peer : clocks->peers()) {
-    nodes.ask(peer, clock_part, {}, timeout, [clocks, peer, sent_ms](const result& reply) {
+  for (const auto& other : nodes.others()) {
+    const auto peer = other.node;
+    nodes.ask(peer, clock_part, {}, timeout, [samples, peer, sent_ms](const result& reply) {
       const auto [wall_ms, cluster_ms] = clocks_in(reply);
       if (wall_ms == 0) return;
-      clocks->add_sample(peer, wall_ms, sent_ms, read_local_time().monotonic_ms, cluster_ms);
+      samples->add(peer, wall_ms, sent_ms, read_local_time().monotonic_ms, cluster_ms);
     });
   }
 }

@@ -14,7 +14,7 @@ local_time read_local_time();
 /// From now on, the node's responses also give its cluster time, if it has one.
 void share_cluster_time(neighbours& nodes, std::shared_ptr<clock_samples> samples);
 
-/// Asks each of the other voters once. The responses are added to `clocks`.
-void sample_clocks(const neighbours& nodes, const std::shared_ptr<voter_clocks>& clocks);
+/// Asks each of the other nodes once. The responses are added to `samples`.
+void sample_clocks(const neighbours& nodes, const std::shared_ptr<clock_samples>& samples);
 
 }  // namespace troupe::groups

@@ -7,28 +7,24 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <vector>
 
 namespace troupe::groups {
 
 struct clock_inputs {
-  /// The current wall clocks of the voters and `learners` that this node is connected to, and its
-  /// own if it is one of them.
+  /// The current wall clocks of the voters that this node is connected to, and its own if it is one
+  /// of them.
   std::vector<std::uint64_t> wall_ms{};
   std::size_t voters = 1;
   std::uint64_t monotonic_ms = 0;
   std::uint64_t shard_ms = 0;  ///< shard_status::now_ms
-  std::size_t learners = 0;    ///< whose clocks count; see clock_voters_min
-  /// The cluster time that another group or node has, to continue from; 0 if there is none.
+  /// The cluster time that another group or node has; 0 if there is none. It may come from other
+  /// voters, so it only decides between two clocks that disagree.
   std::uint64_t known_ms = 0;
 };
 
-/// With fewer voters, one wrong clock would decide, so the learners' clocks count too. A restore
-/// leaves a group with one voter for a while.
+/// With fewer voters, one wrong clock can decide, so such a group's time is not passed on.
 inline constexpr std::size_t clock_voters_min = 3;
-/// How long a replica that has no time waits for the clocks of learners.
-inline constexpr std::uint64_t learner_clock_wait_ms = 10'000;
 
 enum class clock_state : std::uint8_t {
   agreed,       ///< the median
@@ -52,7 +48,6 @@ class cluster_clock {
  private:
   std::uint64_t last_ms_ = 0;
   std::uint64_t last_monotonic_ms_ = 0;
-  std::optional<std::uint64_t> first_monotonic_ms_;
 };
 
 }  // namespace troupe::groups

@@ -9,7 +9,7 @@
 namespace troupe::groups {
 
 node_clock::node_clock(raft::node_id self, const std::shared_ptr<neighbours>& nodes)
-    : self_(self), nodes_(nodes), all_nodes_(std::make_shared<voter_clocks>(self, samples_)) {
+    : self_(self), nodes_(nodes) {
   share_cluster_time(*nodes, samples_);
 }
 
@@ -29,7 +29,7 @@ void node_clock::subscribe(const void* who, caf::actor_system& system, std::func
 void node_clock::unsubscribe(const void* who) {
   const std::lock_guard lock(mutex_);
   ticks_.erase(who);
-  if (const auto gone = subscribers_.extract(who)) deadlines_.erase({gone.mapped().due_ms, who});
+  if (const auto gone = subscribers_.extract(who)) leave_timeline(who, gone.mapped());
   if (subscribers_.empty() && loop_) std::exchange(loop_, nullptr)->stop();
 }
 
@@ -41,12 +41,41 @@ void node_clock::want_samples(bool is_urgent) {
   if (loop_) loop_->wake();
 }
 
-void node_clock::keep_time() {
-  if (!keeps_time_.exchange(true)) want_samples(true);
+void node_clock::follow(const void* who, const std::vector<raft::node_id>& voters) {
+  want_samples(false);
+  const std::lock_guard lock(mutex_);
+  auto& each = subscribers_.at(who);
+  leave_timeline(who, each);
+  const auto [found, is_new] = timelines_.try_emplace(voters, timeline{{self_, samples_}});
+  each.follows = found;
+  auto& line = found->second;
+  ++line.subscribers;
+  if (!is_new) return;
+  line.clocks.set_voters(voters);
+  read_at(line, {});
+  loop_->wake();
 }
 
-std::uint64_t node_clock::cluster_time_ms() {
-  const auto time_ms = all_nodes_->read(read_local_time(), 0).time_ms;
+void node_clock::leave_timeline(const void* who, subscriber& each) {
+  const auto left = std::exchange(each.follows, std::nullopt);
+  if (!left) return;
+  auto& line = (*left)->second;
+  line.deadlines.erase({std::exchange(each.due_ms, 0), who});
+  if (--line.subscribers != 0) return;
+  readings_.erase({line.read_at, &line});
+  timelines_.erase(*left);
+}
+
+void node_clock::read_at(timeline& line, time_point when) {
+  readings_.erase({std::exchange(line.read_at, when), &line});
+  readings_.emplace(when, &line);
+}
+
+std::uint64_t node_clock::cluster_time_ms(const void* who) {
+  std::unique_lock lock(mutex_);
+  auto& line = subscribers_.at(who).follows.value()->second;
+  lock.unlock();  // the timeline exists for as long as the caller follows it
+  const auto time_ms = line.clocks.read(read_local_time(), 0).time_ms;
   if (time_ms == 0) want_samples(true);
   return time_ms;
 }
@@ -55,11 +84,14 @@ void node_clock::wake_at(const void* who, std::uint64_t time_ms, std::function<v
   const std::lock_guard lock(mutex_);
   auto& each = subscribers_.at(who);
   if (each.due_ms == time_ms) return;
-  deadlines_.erase({std::exchange(each.due_ms, time_ms), who});
+  auto& line = each.follows.value()->second;
+  line.deadlines.erase({std::exchange(each.due_ms, time_ms), who});
   each.wake = std::move(wake);
   if (time_ms == 0) return;
-  deadlines_.emplace(time_ms, who);
-  if (deadlines_.begin()->second == who) loop_->wake();
+  line.deadlines.emplace(time_ms, who);
+  if (line.deadlines.begin()->second != who) return;
+  read_at(line, {});
+  loop_->wake();
 }
 
 node_clock::time_point node_clock::step(time_point now) {
@@ -67,7 +99,7 @@ node_clock::time_point node_clock::step(time_point now) {
   std::unique_lock lock(mutex_);
   const bool is_tick = now >= tick_at_;
   if (is_tick) {
-    tick_at_ = now + std::chrono::milliseconds(voter_clocks::sample_interval_ms);
+    tick_at_ = now + std::chrono::milliseconds(clock_samples::interval_ms);
     for (const auto& [who, tick] : ticks_) ticks.push_back(tick);
   }
   const bool takes_samples = is_wanted_ && (is_tick || (is_urgent_ && now >= recheck_at_));
@@ -78,31 +110,35 @@ node_clock::time_point node_clock::step(time_point now) {
   const auto next = is_urgent_ ? std::min(tick_at_, recheck_at_) : tick_at_;
   lock.unlock();
 
-  if (takes_samples) {
-    std::vector<raft::node_id> nodes{self_};
-    for (const auto& other : nodes_->others()) nodes.push_back(other.node);
-    all_nodes_->set_voters(std::move(nodes));
-    sample_clocks(*nodes_, all_nodes_);
-  }
+  if (takes_samples) sample_clocks(*nodes_, samples_);
   for (const auto& tick : ticks) tick();
-  return keeps_time_ ? std::min(next, wake_due(now)) : next;
+  return std::min(next, wake_due(now));
 }
 
+/// Each timeline is read at every tick, also without deadlines; see cluster_clock.hpp.
 node_clock::time_point node_clock::wake_due(time_point now) {
-  const auto time_ms = cluster_time_ms();  // at each tick, also without deadlines
   std::vector<std::function<void()>> due;
+  bool lacks_time = false;
   std::unique_lock lock(mutex_);
-  for (; !deadlines_.empty() && deadlines_.begin()->first <= time_ms;
-       deadlines_.erase(deadlines_.begin())) {
-    auto& each = subscribers_.at(deadlines_.begin()->second);
-    each.due_ms = 0;
-    due.push_back(std::exchange(each.wake, nullptr));
+  while (!readings_.empty() && readings_.begin()->first <= now) {
+    auto& line = *readings_.begin()->second;
+    const auto time_ms = line.clocks.read(read_local_time(), 0).time_ms;
+    auto& deadlines = line.deadlines;
+    while (!deadlines.empty() && deadlines.begin()->first <= time_ms) {
+      auto& each = subscribers_.at(deadlines.extract(deadlines.begin()).value().second);
+      each.due_ms = 0;
+      due.push_back(std::exchange(each.wake, nullptr));
+    }
+    auto pause_ms = time_ms == 0 ? recheck_ms : clock_samples::interval_ms;
+    if (!deadlines.empty()) pause_ms = std::min(pause_ms, deadlines.begin()->first - time_ms);
+    read_at(line, std::min(tick_at_, now + std::chrono::milliseconds(pause_ms)));
+    lacks_time = lacks_time || time_ms == 0;
   }
-  auto pause_ms = time_ms == 0 ? recheck_ms : voter_clocks::sample_interval_ms;
-  if (!deadlines_.empty()) pause_ms = std::min(pause_ms, deadlines_.begin()->first - time_ms);
+  const auto next = readings_.empty() ? actors::loop_actor::idle : readings_.begin()->first;
   lock.unlock();
+  if (lacks_time) want_samples(true);
   for (const auto& wake : due) wake();
-  return now + std::chrono::milliseconds(pause_ms);
+  return next;
 }
 
 }  // namespace troupe::groups

@@ -1,6 +1,7 @@
 // node_clock: the only periodic work of a node's shards and timed groups. Once a second it samples
 // the clocks of the other nodes for all of them, and gives each shard a tick. It also has the
-// deadlines of all timed groups. Independent of what a tick or a deadline does. Thread-safe.
+// time and the deadlines of all timed groups. Those with the same voters share one reading, so that
+// idle groups cost nothing. Independent of what a tick or a deadline does. Thread-safe.
 //
 //   blocks   no; it runs on a loop_actor while it has subscribers
 //   bound    one deadline per subscriber
@@ -11,8 +12,10 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "actors/loop_actor.hpp"
 #include "groups/tables/neighbours.hpp"
@@ -36,10 +39,10 @@ class node_clock : public std::enable_shared_from_this<node_clock> {
   /// `is_urgent`: the next samples are taken at once, unless the last are younger than recheck_ms.
   void want_samples(bool is_urgent);
 
-  /// From now on the node follows the time of all nodes' clocks. Implies want_samples().
-  void keep_time();
-  /// That time; 0 while it is unknown.
-  [[nodiscard]] std::uint64_t cluster_time_ms();
+  /// From now on the subscriber's time is that of these voters. Removes its deadline.
+  void follow(const void* who, const std::vector<raft::node_id>& voters);
+  /// That time; 0 while it is unknown. Like wake_at(), it requires follow().
+  [[nodiscard]] std::uint64_t cluster_time_ms(const void* who);
   /// Calls `wake` once, like a tick, when that time has reached `time_ms`. Replaces the
   /// subscriber's deadline; 0 only removes it.
   void wake_at(const void* who, std::uint64_t time_ms, std::function<void()> wake);
@@ -47,27 +50,40 @@ class node_clock : public std::enable_shared_from_this<node_clock> {
  private:
   using time_point = actors::loop_actor::time_point;
 
+  /// The time of one set of voters.
+  struct timeline {
+    voter_clocks clocks;
+    std::size_t subscribers = 0;
+    std::set<std::pair<std::uint64_t, const void*>> deadlines{};
+    time_point read_at{};  ///< its key in readings_
+  };
+  using timeline_map = std::map<std::vector<raft::node_id>, timeline>;
+
   struct subscriber {
+    std::optional<timeline_map::iterator> follows{};
     std::uint64_t due_ms = 0;
     std::function<void()> wake{};
   };
 
   time_point step(time_point now);
-  /// Returns the time of the next deadline.
+  /// Returns the time of the next reading.
   time_point wake_due(time_point now);
+
+  // These require the mutex.
+  void leave_timeline(const void* who, subscriber& each);
+  void read_at(timeline& line, time_point when);
 
   const raft::node_id self_;
   const std::shared_ptr<const neighbours> nodes_;
   const std::shared_ptr<clock_samples> samples_ = std::make_shared<clock_samples>();
-  const std::shared_ptr<voter_clocks> all_nodes_;
   std::atomic<bool> is_wanted_{false};
   std::atomic<bool> is_urgent_{false};
-  std::atomic<bool> keeps_time_{false};
 
   std::mutex mutex_;
   std::map<const void*, subscriber> subscribers_;
   std::map<const void*, std::function<void()>> ticks_;  ///< thousands of timed groups have none
-  std::set<std::pair<std::uint64_t, const void*>> deadlines_;
+  timeline_map timelines_;
+  std::set<std::pair<time_point, timeline*>> readings_;  ///< the next of each timeline
   std::shared_ptr<actors::loop_actor> loop_;  ///< null without subscribers
   time_point recheck_at_;
   time_point tick_at_;

@@ -157,7 +157,13 @@ outcome apply(directory& state, const entry_stamp& entry, const create_group& as
 }
 
 outcome apply(directory& state, const entry_stamp& entry, const adopt_group& asked) {
-  const auto& peers = asked.peers;
+  auto peers = asked.peers;
+  if (state.roles && !asked.app) {
+    // A fixed group may have been founded with a node that has been removed since.
+    const auto is_removed = [&](node_id id) { return !state.nodes.contains(id); };
+    std::erase_if(peers.voters, is_removed);
+    std::erase_if(peers.learners, is_removed);
+  }
   if (peers.is_joint() || (asked.app && !is_valid_app(asked.app->name, asked.app->shard_count))) {
     return reject(rejection_code::invalid_argument);
   }
@@ -184,7 +190,7 @@ outcome apply(directory& state, const entry_stamp& entry, const adopt_group& ask
     // The members may have changed since the group was founded.
     settle(*group, peers);
     set_desired(*group, state.members, entry.position);
-    group->is_converged = peers == state.members;
+    group->is_converged = asked.peers == state.members;
     return {};
   }
   const bool was_following = state.is_following(*group);

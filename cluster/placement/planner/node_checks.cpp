@@ -16,6 +16,15 @@ std::vector<wait> cluster_obstacles(const directory& state, const node_record& d
   return {};
 }
 
+/// A node that was just added or replaced. It responds, and can take replicas once it has
+/// registered.
+std::optional<node_id> starting_node(const directory& state, const cluster_reports& reports) {
+  for (const auto& [id, node] : state.nodes) {
+    if (!node.has_registered() && !node.is_draining && reports.nodes.contains(id)) return id;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::optional<std::vector<set_down>> health_changes(const directory& state,
@@ -47,13 +56,15 @@ raft::expected<drain_status, rejection> check_drain(const directory& state,
   auto assumed = state;
   auto& draining = assumed.nodes.at(node);
   draining.is_draining = true;
-  // The planner may be able to record these only once the node is draining.
+  // The planner records these a little later, and some only once the node is draining.
   for (const auto& change : health_changes(assumed, reports).value_or(std::vector<set_down>{})) {
-    if (change.is_down) assumed.nodes.at(change.node).down_since_ms = now_ms;
+    assumed.nodes.at(change.node).down_since_ms =
+        change.is_down ? std::optional(now_ms) : std::nullopt;
   }
   drain_status status;
   status.obstacles = cluster_obstacles(assumed, draining);
   load_table table(assumed, reports, now_ms);
+  const auto starting = starting_node(assumed, reports);
   for (const auto& group : table.groups()) {
     const auto& record = *group.record;
     if (group.report != nullptr && group.report->leader == node) ++status.leaders_left;
@@ -72,6 +83,8 @@ raft::expected<drain_status, rejection> check_drain(const directory& state,
       // Booked, so that all replicas together must fit on the other disks.
       if (const auto voters = repaired_voters(table, group, move_reason::node_draining)) {
         table.book(group, *voters);
+      } else if (starting) {
+        status.obstacles.push_back({wait_reason::too_few_reports, record.id, *starting});
       } else {
         status.obstacles.push_back({voters.error(), record.id, node});
       }
