@@ -149,8 +149,10 @@ reply apply_command(const logged_command& c, persistence::state_write& write,
   } catch (const std::exception& e) {
     if (!persistence::is_shortage(e)) throw;
     // Other replicas may well apply it: whatever we answered now, they would disagree.
-    write.fail(
-        {persistence::status_code::lacking, "entry " + to_string(c.index) + ": " + e.what()});
+    if (write.read_status().ok()) {
+      write.fail(
+          {persistence::status_code::lacking, "entry " + to_string(c.index) + ": " + e.what()});
+    }
   }
   return reply::refused("not applied yet");
 }

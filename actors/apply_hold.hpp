@@ -1,15 +1,16 @@
-// apply_hold: the entry that a node temporarily cannot apply to a group's state, and what it
-// waits for. Outlives restarts of the replica. Independent of how the entry is retried.
+// apply_hold: the entry that a node temporarily cannot apply to a group's state, what it waits for,
+// and when it is tried again. The replica's apply_monitor keeps it across restarts of the replica.
+// Pure.
 #pragma once
 
-#include <atomic>
-#include <mutex>
-#include <optional>
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
 #include <stdexcept>
 #include <string>
-#include <utility>
 
-#include "raft/types.hpp"
+#include "actors/applying/fault_log.hpp"
+#include "actors/result.hpp"
 
 namespace troupe::actors {
 
@@ -21,39 +22,29 @@ class incompatible_program final : public std::runtime_error {
 };
 
 struct held_entry {
-  raft::log_index index;
-  std::string lacks;  ///< for messages: "memory or open files"
+  entry_id at{};                ///< the first entry of the batch that has failed
+  raft::log_index batch_end{};  ///< entries up to here are tried one at a time
+  std::string lacks{};          ///< for messages: "memory or open files"
   /// Whether a snapshot from a node that has applied the entry helps. False for a full disk.
   bool can_be_given = true;
-};
+  bool is_skippable = false;  ///< it is a command, and memory or open files were short
+  std::uint32_t attempts = 1;
+  clock::time_point retry_at{};
+  bool is_halted = false;      ///< by an operator who wants to skip it
+  bool is_committing = false;  ///< an attempt has succeeded so far
 
-/// Thread-safe.
-class apply_hold {
- public:
-  void begin(held_entry at) {
-    const std::lock_guard guard(mutex_);
-    at_ = std::move(at);
-    is_set_ = true;
-  }
-  /// Reports that all entries up to `index` are applied. True if that ends the hold.
-  bool pass(raft::log_index index) {
-    if (!is_set_) return false;
-    const std::lock_guard guard(mutex_);
-    if (!at_ || index < at_->index) return false;
-    at_.reset();
-    is_set_ = false;
-    return true;
-  }
-  [[nodiscard]] std::optional<held_entry> now() const {
-    if (!is_set_) return std::nullopt;
-    const std::lock_guard guard(mutex_);
-    return at_;
-  }
+  /// The first attempt may have been a batch in which another command was at fault.
+  [[nodiscard]] bool keeps_failing() const { return is_skippable && attempts > 1; }
 
- private:
-  std::atomic<bool> is_set_{false};
-  mutable std::mutex mutex_;
-  std::optional<held_entry> at_;
+  /// An attempt that takes long may hold the memory that all other groups need for that long. So
+  /// its share of the time halves with each failure, while a quick one is repeated every second.
+  [[nodiscard]] clock::duration pause_after(clock::duration attempt_took) const {
+    using namespace std::chrono_literals;
+    const auto factor = 1 << std::min(attempts, 8U);
+    const auto pause_min = std::min<clock::duration>(10ms * factor, 1s);
+    if (!is_skippable) return pause_min;
+    return std::clamp<clock::duration>(attempt_took * factor, pause_min, 5min);
+  }
 };
 
 }  // namespace troupe::actors

@@ -9,7 +9,6 @@
 #include "actors/applying/control_entry.hpp"
 #include "actors/applying/late_apply.hpp"
 #include "actors/direct.hpp"
-#include "actors/links/backoff.hpp"
 #include "actors/logging.hpp"
 #include "persistence/remedy.hpp"
 #include "persistence/shortage.hpp"
@@ -25,8 +24,6 @@ constexpr std::chrono::milliseconds sweep_interval_max{1000};
 /// But an idle group with a waiting query should cost nothing.
 constexpr std::chrono::milliseconds idle_sweep_interval_max{30'000};
 constexpr std::chrono::milliseconds stall_pause{5};
-/// Between two attempts at an entry that is held back.
-constexpr backoff_limits hold_pauses{std::chrono::milliseconds{20}, std::chrono::seconds{1}};
 /// Enough that the way to the processor costs little for each, few enough that others have a turn.
 constexpr std::size_t job_queries_max = 64;
 
@@ -58,7 +55,6 @@ struct caller_state {
   bool wants_next_due = false;    ///< of the batch that is being applied
   bool is_resting = false;        ///< nothing is handed over before the next flush
   raft::log_index one_by_one_to;  ///< it shows which entry cannot be applied
-  backoff hold_pause{hold_pauses};
 };
 
 using self_pointer = fsm_caller_actor::stateful_pointer<caller_state>;
@@ -195,7 +191,7 @@ void take_back(caller_state& state) {
 }
 
 /// What is being applied comes again after a pause.
-void try_again_after(self_pointer self, std::chrono::milliseconds pause) {
+void try_again_after(self_pointer self, clock::duration pause) {
   auto& state = self->state;
   take_back(state);
   state.is_resting = true;
@@ -207,24 +203,38 @@ std::string lacked(const persistence::status& why) {
   return why.code() == persistence::status_code::no_space ? "disk space" : "memory or open files";
 }
 
+/// A suspended replica makes no attempt, and must read on to find the operator's decision.
+void await_retry(self_pointer self, const held_entry& held) {
+  auto& state = self->state;
+  state.one_by_one_to = std::max(state.one_by_one_to, held.batch_end);
+  const bool is_suspended = state.data->monitor().state() == codec::replica_state::suspended;
+  const auto left = std::max(held.retry_at - self->clock().now(), clock::duration{});
+  try_again_after(self, is_suspended ? clock::duration{} : left);
+}
+
 /// Others may have applied these entries by now, so none is passed over.
 void hold(self_pointer self, const apply_done& done) {
   auto& state = self->state;
-  const auto first = state.applying.front()->index;
+  const auto& first = *state.applying.front();
+  const auto code = done.status.code();
+  const auto now = self->clock().now();
   state.last_late = {};  // local reads go on meanwhile
-  const auto held = state.options.hold->now();
-  if (!held || held->index != first) {
+  const auto held = state.data->monitor().hold(
+      {.at = {first.index, first.term},
+       .batch_end = state.applying.back()->last(),
+       .lacks = lacked(done.status),
+       .can_be_given = code != persistence::status_code::no_space,
+       .is_skippable = code == persistence::status_code::lacking && is_command(first)},
+      now, now - state.handed_over);
+  if (held.attempts == 1) {
     log_error("group {}: cannot apply entry {} yet; retrying: {}", state.options.group,
-              to_string(first), done.status.message());
+              to_string(first.index), done.status.message());
   }
-  state.options.hold->begin(
-      {first, lacked(done.status), done.status.code() != persistence::status_code::no_space});
   // A processor that cannot take a batch again restarts with the replica, from the stored state.
   if (!done.takes_it_again)
     return self->quit(
         caf::make_error(caf::sec::runtime_error, "out of memory, files or disk space"));
-  state.one_by_one_to = std::max(state.one_by_one_to, state.applying.back()->last());
-  try_again_after(self, state.hold_pause.next());
+  await_retry(self, held);
 }
 
 void batch_applied(self_pointer self, apply_done& done) {
@@ -239,10 +249,8 @@ void batch_applied(self_pointer self, apply_done& done) {
     state.options.fatal("applying failed: " + persistence::with_remedy(done.status));
     return;
   }
-  if (state.options.hold->pass(done.applied)) {
-    log_info("group {}: entry {} has now been applied", state.options.group,
-             to_string(done.applied));
-    state.hold_pause.reset();
+  if (state.data->monitor().pass_hold(done.applied)) {
+    log_info("group {}: entry {} is no longer held", state.options.group, to_string(done.applied));
   }
   // A former leader's expiry may still follow, and deal with what is due at this index.
   const bool is_behind_own_term =
@@ -480,7 +488,11 @@ fsm_caller_actor::behavior_type make_caller(self_pointer self, fsm_caller_option
   initial.options.data = initial.data = monitored_state::of(initial.options.data);
   initial.gate.emplace(initial.data);
   initial.applied = initial.options.data->applied();
-  if (const auto held = initial.options.hold->now()) initial.one_by_one_to = held->index;
+  initial.data->monitor().pass_hold(initial.applied);
+  // The pause outlasts a restart, so the replica is up for long enough to take part in a skip.
+  if (const auto held = initial.data->monitor().held(); held && !held->is_halted) {
+    await_retry(self, *held);
+  }
   self->attach_functor([data = initial.data] { data->note_stop(); });
   self->link_to(initial.options.processor);
   // A link does not pass on a normal exit.

@@ -10,7 +10,7 @@
 //                             term is applied
 //            woken            from the ticker
 //            resume           from itself after a pause; from the member after a handler was
-//                             abandoned
+//                             abandoned, or a held entry halted
 //   sends    apply_batch (one at a time), query_job, leadership to the processor
 //            applied to the member
 //   blocks   no; a processor that is slow or whose store stalls delays only this member
@@ -18,7 +18,7 @@
 //            admission limit, or the node's limit on waiting queries; each has a deadline
 //   fails    a store that fails stops the node through fatal_handler. Where only memory,
 //            descriptors or room on the disk are short, the entries come again, one at a time and
-//            with pauses, until they are applied: apply_hold says which one waits. A replica that
+//            with pauses, until they are applied or skipped; see apply_hold.hpp. A replica that
 //            its apply_gate halts passes over the entries instead
 #pragma once
 
@@ -27,7 +27,6 @@
 #include <set>
 #include <string>
 
-#include "actors/apply_hold.hpp"
 #include "actors/applying/own_entries.hpp"
 #include "actors/fatal.hpp"
 #include "actors/messages.hpp"
@@ -43,7 +42,6 @@ struct fsm_caller_options {
   std::size_t batch_entries_max = 256;  ///< so few that a batch stays in the CPU's cache
   std::uint64_t batch_bytes_max = 1U << 20U;
   std::string group = {};  ///< its name, for the log
-  std::shared_ptr<apply_hold> hold = std::make_shared<apply_hold>();
   /// If set, the processor gets what this returns in place of a skipped command, to clean up after
   /// it. See groups::request_gate::mark_skipped.
   std::function<raft::bytes(const raft::bytes&, const std::set<std::string>&)> mark_skipped = {};

@@ -31,6 +31,8 @@ std::string_view public_summary(problem_kind kind) {
       return "the processor does not support the active version";
     case problem_kind::faulty_query:
       return "an actor's query crashed or hung";
+    case problem_kind::out_of_memory:
+      return "a command keeps running out of memory";
     case problem_kind::unregistered:
       break;
   }

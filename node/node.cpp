@@ -129,6 +129,25 @@ void stop_and_wait(node::internals& node) {
 
 }  // namespace
 
+std::vector<groups::failed_start> replicas_not_started(const node::internals& node) {
+  std::map<std::string, groups::failed_start> by_name;
+  for (const auto& failed : node.replicas->failed_starts()) by_name.emplace(failed.group, failed);
+  if (const auto why = node.replicas->delay(); !why.empty()) {
+    for (const auto directory = node.cluster->snapshot();
+         const auto& [id, group] : directory->groups) {
+      const auto kind = node.apps->find(group.app);
+      if (kind && kind->is_kind() && group.desired.contains(node.facts->self)) {
+        by_name.emplace(group.name, groups::failed_start{group.name, group.app, why});
+      }
+    }
+  }
+  std::vector<groups::failed_start> found;
+  for (auto& [name, failed] : by_name) {
+    if (!node.groups->find(name)) found.push_back(std::move(failed));
+  }
+  return found;
+}
+
 void report_status(const node::internals& node, const std::vector<groups::group_entry_ptr>& asked,
                    std::function<void(node_status)> done) {
   node_status s;
@@ -144,6 +163,7 @@ void report_status(const node::internals& node, const std::vector<groups::group_
   }
   s.unregistered = node.stored->unregistered();
   s.unaccounted = node.replicas->unaccounted();
+  for (const auto& failed : replicas_not_started(node)) ++s.not_started[failed.kind];
   collect(node, asked, [s = std::move(s), done = std::move(done)](replica_statuses found) mutable {
     s.groups = std::move(found.groups);
     std::ranges::sort(s.groups, {}, &group_status::name);
@@ -268,15 +288,13 @@ void node::content(const std::string& group, std::function<void(content_result)>
 }
 
 void node::readiness(std::function<void(std::vector<std::string>)> done) {
-  auto scope = groups::scope_of_readiness(*internals_, internals_->replicas->unaccounted());
+  std::unique_lock lock(internals_->calls_guard);
+  const auto dispensable = internals_->dispensable;
+  lock.unlock();
+  auto scope =
+      groups::scope_of_readiness(*internals_, internals_->replicas->unaccounted(), dispensable);
   const auto fault = groups::disk_fault(*internals_->room, actors::clock::now());
   if (!fault.empty()) scope.missing.emplace_back(fault);
-  {
-    const std::lock_guard lock(internals_->calls_guard);
-    std::erase_if(scope.replicas, [this](const auto& entry) {
-      return !entry->is_shard() && internals_->dispensable.contains(entry->name());
-    });
-  }
   collect(*internals_, scope.replicas,
           [done = std::move(done), missing = std::move(scope.missing), apps = internals_->apps,
            cluster = internals_->cluster](replica_statuses found) {

@@ -1,5 +1,7 @@
 #include "persistence/memory_share.hpp"
 
+#include <sys/resource.h>
+
 #include <algorithm>
 #include <fstream>
 #include <limits>
@@ -64,10 +66,17 @@ std::uint64_t limit_of_groups(const std::string& root) {
   return least;
 }
 
+std::uint64_t limit_of_address_space() {
+  rlimit limit{};
+  const bool has_one = ::getrlimit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY;
+  return has_one ? limit.rlim_cur : unlimited;
+}
+
 }  // namespace
 
 std::uint64_t memory_limit(const std::string& root) {
-  const auto least = std::min(memory_of_machine(root), limit_of_groups(root));
+  const auto least =
+      std::min({memory_of_machine(root), limit_of_groups(root), limit_of_address_space()});
   return least == unlimited ? 0 : least;
 }
 
@@ -75,6 +84,11 @@ std::uint64_t client_memory_share(const std::string& root) {
   constexpr std::uint64_t default_share = 256U << 20U;
   const auto all = memory_limit(root);
   return all == 0 ? default_share : all / 4;
+}
+
+std::uint64_t batch_memory_share() {
+  const auto all = memory_limit();
+  return all == 0 ? unlimited : all / 4;
 }
 
 }  // namespace troupe::persistence

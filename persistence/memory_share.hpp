@@ -1,5 +1,5 @@
 // memory_share: the memory available to this process, from the machine's size and any container
-// limit, and the share for client requests and responses. Independent of actual usage.
+// limit, and the shares of its largest uses. Independent of actual usage.
 #pragma once
 
 #include <cstdint>
@@ -7,12 +7,16 @@
 
 namespace troupe::persistence {
 
-/// In bytes: the machine's memory or the lowest limit of this process's cgroups (v1 or v2),
-/// whichever is smaller; 0 if unknown. `root` is prefixed to the paths of system files.
+/// In bytes: the least of the machine's memory, the limits of this process's cgroups (v1 or v2) and
+/// its address space; 0 if unknown. `root` is prefixed to the paths of system files.
 std::uint64_t memory_limit(const std::string& root = "");
 
 /// 25% of the limit, because a request in progress needs more than its own size; 256 MiB if the
 /// limit is unknown.
 std::uint64_t client_memory_share(const std::string& root = "");
+
+/// For the writes of one batch of commands: 25% of the limit, because storing them takes two more
+/// copies. No limit if that is unknown.
+std::uint64_t batch_memory_share();
 
 }  // namespace troupe::persistence

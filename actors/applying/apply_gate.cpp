@@ -20,9 +20,10 @@ apply_gate::apply_gate(std::shared_ptr<monitored_state> state) : state_(std::mov
   decided_ = facts.to_skip;
   for (const auto& [at, actors] : facts.to_set_aside) decided_.insert(at);
   abandoned_calls_ = state_->abandoned_at_start();
+  if (facts.held && facts.held->is_halted) failed_.insert(facts.held->at);
   for (const auto& [at, count] : monitor.crashes()) {
     if (at.index <= facts.applied) continue;
-    crashed_.insert(at);
+    failed_.insert(at);
     if (count == 0) continue;
     log_warning("group {}: the process crashed in apply at entry {} of term {} in {} earlier run{}",
                 monitor.name(), to_string(at.index), to_string(at.term), count,
@@ -51,7 +52,8 @@ void apply_gate::read_ahead(const raft::entries& committed) {
 }
 
 apply_gate::decision apply_gate::decide(const raft::entry& next) {
-  is_halted_ = is_halted_ || state_->monitor().state() == replica_state::diverged;
+  const auto state = state_->monitor().state();
+  is_halted_ = is_halted_ || state == replica_state::diverged || state == replica_state::suspended;
   if (is_halted_) return decision::halt;
   if (comes_too_late(next)) return halt(replica_state::applied_skipped, next);
   if (is_ordinary(next)) return decision::apply;
@@ -71,7 +73,7 @@ bool apply_gate::is_marked(const raft::entry& e) const {
     return std::any_of(marks.lower_bound({e.index, e.term}), marks.upper_bound({e.last(), e.term}),
                        [&e](const entry_id& mark) { return mark.term == e.term; });
   };
-  return has_one(decided_) || has_one(crashed_);
+  return has_one(decided_) || has_one(failed_);
 }
 
 void apply_gate::add_commands(const raft::entry& e, std::vector<logged_command>& to) const {

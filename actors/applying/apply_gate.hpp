@@ -61,7 +61,7 @@ class apply_gate {
   std::uint32_t version_ = 1;
   codec::group_level level_ = codec::group_level::level_0;
   std::set<entry_id> decided_;  ///< to be skipped, or applied with actors set aside
-  std::set<entry_id> crashed_;  ///< in earlier runs of this program
+  std::set<entry_id> failed_;   ///< crashed in earlier runs of this program, or held and halted
   std::uint32_t abandoned_calls_ = 0;
   bool is_halted_ = false;
 };

@@ -2,6 +2,7 @@
 
 #include <sys/resource.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "actors/applying/handler_call.hpp"
@@ -26,6 +27,7 @@ replica_fault replica_facts::fault() const {
   if (!supported.contains(version.active)) {
     return {replica_state::unsupported_version, {applied, {}}};
   }
+  if (held && held->keeps_failing()) return {replica_state::stuck, {held->at.index, {}}};
   if (stuck_in == activity::none) return {};
   return {replica_state::stuck, {stuck_in == activity::apply ? next(applied) : applied, {}}};
 }
@@ -175,6 +177,7 @@ std::map<entry_id, std::uint32_t> apply_monitor::crashes() const {
 }
 
 bool apply_monitor::suspends(entry_id at) const {
+  if (const auto now = held(); now && now->is_halted && now->at == at) return true;
   auto* node = node_.load();
   return node != nullptr && node->faults().suspends(group_, at);
 }
@@ -193,6 +196,52 @@ void apply_monitor::record_crash(activity what, entry_id at,
   } else if (in != nullptr) {
     node->faults().record_query_crash(group_, entered_, *in);
   }
+}
+
+// ---- held entries ------------------------------------------------------------------------------
+
+std::optional<held_entry> apply_monitor::held() const {
+  if (!is_held_) return std::nullopt;
+  const std::scoped_lock lock(guard_);
+  return facts_.held;
+}
+
+held_entry apply_monitor::hold(held_entry failed, clock::time_point now, clock::duration took) {
+  update([&](replica_facts& f) {
+    if (f.held && f.held->at == failed.at) {
+      failed.batch_end = std::max(failed.batch_end, f.held->batch_end);
+      failed.attempts = f.held->attempts + 1;
+      failed.is_halted = f.held->is_halted;
+    }
+    failed.retry_at = now + failed.pause_after(took);
+    f.held = failed;
+  });
+  return failed;
+}
+
+bool apply_monitor::pass_hold(raft::log_index index) {
+  const auto now = held();
+  if (!now || index < now->at.index) return false;
+  update([](replica_facts& f) { f.held.reset(); });
+  return true;
+}
+
+void apply_monitor::halt_held(entry_id at) {
+  update([&](replica_facts& f) {
+    if (!f.held || f.held->at != at || !f.held->is_skippable || f.held->is_committing) return;
+    // The replica is about to skip the entry by itself, or has done so.
+    if (f.to_skip.contains(at) || at.index <= f.applied) return;
+    f.held->is_halted = true;
+    f.halted = {replica_state::suspended, at};
+  });
+}
+
+bool apply_monitor::begin_commit() {
+  if (!is_held_) return true;
+  const std::scoped_lock lock(guard_);
+  if (!facts_.held) return true;
+  facts_.held->is_committing = facts_.halted.state != replica_state::suspended;
+  return facts_.held->is_committing;
 }
 
 // ---- handlers of durable actors ----------------------------------------------------------------

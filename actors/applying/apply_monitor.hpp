@@ -17,6 +17,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/apply_hold.hpp"
 #include "actors/applying/checkpoints.hpp"
 #include "actors/applying/fault_log.hpp"
 #include "actors/applying/processor_call.hpp"
@@ -66,6 +67,7 @@ struct replica_facts {
   replica_fault halted{};
   handler_name halted_in{};    ///< of a suspended replica
   replica_fault difference{};  ///< diverged or no_majority
+  std::optional<held_entry> held{};
   activity stuck_in = activity::none;
   std::optional<running_handler> stuck_handler{};
   bool waits_for_request = false;  ///< the stuck call has made a request to a group
@@ -156,6 +158,7 @@ class apply_monitor {
     const std::scoped_lock lock(guard_);
     change(facts_);
     state_ = facts_.fault().state;
+    is_held_ = facts_.held.has_value();
     has_version_to_activate_ = facts_.advice.version_to_activate > facts_.version.active;
   }
   [[nodiscard]] bool has_version_to_activate() const { return has_version_to_activate_.load(); }
@@ -188,6 +191,19 @@ class apply_monitor {
   [[nodiscard]] std::map<entry_id, std::uint32_t> crashes() const;
   [[nodiscard]] bool suspends(entry_id at) const;
   [[nodiscard]] handler_name handler_at(entry_id at) const;
+
+  // ---- held entries -----------------------------------------------------------------------------
+  [[nodiscard]] std::optional<held_entry> held() const;
+  /// Records an attempt that has failed after `took`, and returns it with its count and next time.
+  held_entry hold(held_entry failed, clock::time_point now, clock::duration took);
+  /// Reports that all entries up to `index` are applied. True if that ends the hold.
+  bool pass_hold(raft::log_index index);
+  /// If this command is held for lack of memory, suspends the replica there until the command is
+  /// skipped or the process restarts. Call it from the group actor, and send the FSM caller resume.
+  void halt_held(entry_id at);
+  /// Call it before each commit. It and halt_held() exclude each other, so an attempt that is in
+  /// progress cannot complete an entry at which the replica has halted.
+  [[nodiscard]] bool begin_commit();
 
   // ---- handlers of durable actors ---------------------------------------------------------------
   [[nodiscard]] std::optional<running_handler> current_handler() const;
@@ -242,6 +258,7 @@ class apply_monitor {
 
   std::atomic<codec::replica_state> state_{codec::replica_state::loading};
   std::atomic<bool> has_version_to_activate_{false};
+  std::atomic<bool> is_held_{false};
   std::atomic<bool> is_listed_{false};
   std::atomic<bool> is_awaited_{false};
   std::atomic<activity> inside_{activity::none};

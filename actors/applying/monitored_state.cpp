@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <array>
+#include <new>
 #include <utility>
 
 #include "codec/big_endian.hpp"
 #include "codec/checksum.hpp"
 #include "codec/feature.hpp"
 #include "persistence/group_agreement.hpp"
+#include "persistence/memory_share.hpp"
 
 namespace troupe::actors {
 namespace {
@@ -75,6 +77,23 @@ void monitored_state::note_hook_exception(std::string_view hook, std::string_vie
   on_hook_exception_(std::string(hook).append("() threw an exception: ").append(what));
 }
 
+bool monitored_state::frees_space(std::string_view command) const {
+  const std::scoped_lock lock(frees_space_guard_);
+  try {
+    return frees_space_ && frees_space_(command);
+  } catch (const std::exception& e) {
+    note_hook_exception("frees_space", e.what());
+  } catch (...) {
+    note_hook_exception("frees_space", "not a std::exception");
+  }
+  return false;
+}
+
+void monitored_state::set_frees_space(std::function<bool(std::string_view)> decide) const {
+  const std::scoped_lock lock(frees_space_guard_);
+  frees_space_ = std::move(decide);
+}
+
 void monitored_state::record_skip_with(raft::log_index index, std::string actors) {
   const std::scoped_lock lock(guard_);
   digests_.skipping = index;
@@ -91,11 +110,30 @@ monitored_write::monitored_write(std::shared_ptr<monitored_state> state)
   digests_ = state_->digests_;
 }
 
+/// Real exhaustion would fail the allocations of all other groups too, or make the kernel kill the
+/// process. The limit differs between nodes, so it holds the entry and does not reject it.
+void monitored_write::count_memory(std::size_t bytes) {
+  constexpr std::uint64_t bookkeeping_bytes = 64;
+  static std::atomic<std::uint64_t> bytes_max{1U << 20U};
+  bytes_ += bytes + bookkeeping_bytes;
+  if (bytes_ <= bytes_max.load(std::memory_order_relaxed)) return;
+  const auto share = persistence::batch_memory_share();  // a container may have grown meanwhile
+  bytes_max = share;
+  if (bytes_ <= share) return;
+  // The batch fails even if the processor catches the exception.
+  stored_->fail(
+      {persistence::status_code::lacking, "its writes need over " + std::to_string(share >> 20U) +
+                                              " MiB, which is 25% of this node's memory"});
+  throw std::bad_alloc();
+}
+
 void monitored_write::put(std::string_view key, std::string_view value) {
+  count_memory(key.size() + value.size());
   // First, because hashing what was just copied waits for that copy to reach the cache.
   const auto key_hash = digests_.is_enabled ? codec::checksum64(key) : 0;
   const auto value_hash = digests_.is_enabled ? codec::checksum64(value) : 0;
   stored_->put(key, value);
+  put_bytes_ += key.size() + value.size();
   if (!digests_.is_enabled) return;
   auto& added = writes_.emplace_back();
   added.key = key_hash;
@@ -104,6 +142,7 @@ void monitored_write::put(std::string_view key, std::string_view value) {
 }
 
 void monitored_write::erase(std::string_view key) {
+  count_memory(key.size());
   stored_->erase(key);
   if (!digests_.is_enabled) return;
   writes_.push_back({codec::checksum64(key), writes_.size(), erased_value});
@@ -117,11 +156,13 @@ void monitored_write::discard(std::string_view prefix) {
 
 void monitored_write::set_savepoint() {
   stored_->set_savepoint();
+  put_bytes_at_savepoint_ = put_bytes_;
   writes_.clear();
 }
 
 void monitored_write::rollback() {
   stored_->rollback();
+  put_bytes_ = put_bytes_at_savepoint_;
   writes_.clear();
 }
 
@@ -143,6 +184,9 @@ void monitored_write::end_command(raft::log_index index, const reply& r) {
 }
 
 persistence::status monitored_write::commit(const persistence::applied_change& at) {
+  if (!monitor().begin_commit()) {
+    return {persistence::status_code::lacking, "an operator has stopped its retries"};
+  }
   const bool is_skip = has_commands_ && at.index == digests_.skipping;
   if (is_skip) {
     persistence::put_skipped(stored_->own(), at.index, digests_.skipping_actors);
@@ -151,6 +195,7 @@ persistence::status monitored_write::commit(const persistence::applied_change& a
   if (has_commands_) persistence::put_digest(stored_->own(), digests_.stored);
   auto done = stored_->commit(at);
   if (!done.ok()) return done;
+  state_->put_bytes_ += put_bytes_;
   if (has_commands_) {
     const std::scoped_lock lock(state_->guard_);
     state_->digests_ = digests_;

@@ -62,6 +62,13 @@ class monitored_state final : public persistence::group_state,
     followers_may_apply_late_ = may_apply_late;
   }
 
+  /// processor::frees_space(); false while none is set, and if it throws. Any thread may call these,
+  /// and no call of the former function outlasts set_frees_space().
+  [[nodiscard]] bool frees_space(std::string_view command) const;
+  void set_frees_space(std::function<bool(std::string_view)> decide) const;
+  /// The keys and values that commits have put since the last call.
+  [[nodiscard]] std::uint64_t take_put_bytes() const { return put_bytes_.exchange(0); }
+
   /// Whether this start of the replica has ended, which a processor's actor cannot see in a call.
   [[nodiscard]] bool has_stopped() const { return has_stopped_; }
   void note_stop() { has_stopped_ = true; }
@@ -107,11 +114,15 @@ class monitored_state final : public persistence::group_state,
   const std::uint32_t abandoned_at_start_ = monitor_->abandoned_calls();
   persistence::status reloaded_;
   std::function<void(std::string)> on_hook_exception_;
+  mutable std::atomic<std::uint64_t> put_bytes_{0};
+  mutable std::mutex frees_space_guard_;
+  mutable std::function<bool(std::string_view)> frees_space_;
   std::mutex guard_;
   digests digests_;
 };
 
 /// One batch of a monitored_state. Only the writes of apply_command() count in the digest.
+/// A write that takes the batch beyond 25% of the node's memory throws std::bad_alloc.
 class monitored_write final : public persistence::state_write,
                               public persistence::discards_prefixes {
  public:
@@ -150,11 +161,16 @@ class monitored_write final : public persistence::state_write,
     friend auto operator<=>(const hashed_write&, const hashed_write&) = default;
   };
 
+  void count_memory(std::size_t bytes);
+
   const std::shared_ptr<monitored_state> state_;
   const std::unique_ptr<persistence::state_write> stored_;
   monitored_state::digests digests_;
   std::vector<hashed_write> writes_;  ///< since the last savepoint
   checkpoint_window checkpoints_;
+  std::uint64_t bytes_ = 0;  ///< that the batch holds in memory
+  std::uint64_t put_bytes_ = 0;
+  std::uint64_t put_bytes_at_savepoint_ = 0;
   bool has_commands_ = false;
 };
 

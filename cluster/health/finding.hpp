@@ -68,6 +68,7 @@ inline constexpr auto finding_kinds = std::to_array<finding_kind>({
     {"unregistered", "unregistered"},
     {"faulty_query", "faulty_query"},
     {"data_differs", "data_differs", severity::critical},
+    {"out_of_memory", "out_of_memory", severity::critical},
     {"not_started", "not started", severity::critical},
     {"replica_fault", "replica fault", severity::critical},
 
@@ -91,6 +92,7 @@ inline constexpr auto finding_kinds = std::to_array<finding_kind>({
 
     {"clock", "clock"},
     {"disk", "disk"},
+    {"group_growth", "disk"},
     {"cannot_write", "disk", severity::critical},
     {"no_space", "disk", severity::critical},
     {"descriptors", "descriptors"},

@@ -66,11 +66,16 @@ remedy remedy_for_handler(const shared_problem& p) {
                    action::fix_program, p.nodes, p.group);
 }
 
+bool is_about_one_command(const replica_problem& p) {
+  return p.kind == "suspended" || p.kind == "out_of_memory";
+}
+
 /// An entry that some replica has applied cannot be skipped.
-remedy remedy_for_suspended(const shared_problem& p, const cluster_picture& cluster) {
+remedy remedy_for_command(const shared_problem& p, const cluster_picture& cluster) {
   remedy fix;
-  fix.offer("restart " + node_names(p.nodes) + " with a fixed program", action::fix_program,
-            p.nodes, p.group);
+  const auto* with =
+      p.kind == "suspended" ? " with a fixed program" : " with more memory or a fixed program";
+  fix.offer("restart " + node_names(p.nodes) + with, action::fix_program, p.nodes, p.group);
   for (const auto* node : cluster.nodes()) {
     const auto* replica = lookup(node->replicas, p.group);
     if (replica == nullptr || p.nodes.contains(node->id) || replica->applied < p.index) continue;
@@ -177,7 +182,7 @@ remedy remedy_for(const shared_problem& p, const cluster_picture& cluster) {
         "differ from it; replace the node whose data is wrong");
   }
   if (p.kind == "replies_differ") return remedy("make the processor's responses deterministic");
-  if (p.kind == "suspended") return remedy_for_suspended(p, cluster);
+  if (is_about_one_command(p)) return remedy_for_command(p, cluster);
   if (p.kind == "stuck") {
     return remedy("find out why the processor blocks, then restart " + nodes +
                   ": systemctl restart troupe");
@@ -199,7 +204,7 @@ void check_problems(const cluster_picture& cluster, findings& out) {
           if (problem.kind == start_problem) continue;  // see check_starts()
           const bool is_whole_app = problem.kind == "unregistered" && !replica.app.empty();
           // Each of these entries needs a command of its own.
-          const bool has_command = problem.kind == "suspended" || is_in_handler(problem);
+          const bool has_command = is_about_one_command(problem) || is_in_handler(problem);
           const auto entry = has_command ? problem.index : raft::log_index{};
           const auto at = merged.try_emplace(
               {is_whole_app ? replica.app : name, problem.kind, entry},

@@ -5,8 +5,11 @@
 #include <sqlite3.h>
 
 #include <cstring>
+#include <new>
 #include <string>
 #include <troupe/processor.hpp>
+
+#include "sqlite_call.hpp"
 
 // SQLite allocates it, and its owner sets the pointers after opening.
 struct page_file : sqlite3_file {
@@ -44,18 +47,36 @@ struct page_file : sqlite3_file {
   }
 };
 
-// Returns the name of the file system. Troupe syncs the pages and isolates the readers, so syncs
-// and locks do nothing.
+// An exception must not pass through SQLite, which would leak all that it has allocated.
+inline int without_exception(const auto& operation) {
+  try {
+    return operation();
+  } catch (const std::bad_alloc&) {
+    sqlite_call::current().is_out_of_memory = true;
+    return SQLITE_IOERR_NOMEM;
+  }
+}
+
+// Sets SQLite up, and returns the name of the file system. Troupe syncs the pages and isolates the
+// readers, so syncs and locks do nothing.
 inline const char* page_file_system() {
   static const sqlite3_io_methods methods = [] {
     sqlite3_io_methods m{};
     m.iVersion = 1;
-    m.xRead = [](auto* f, void* out, int n, auto at) { return page_file::of(f).read(out, n, at); };
-    m.xWrite = [](auto* f, auto* in, int n, auto at) { return page_file::of(f).write(in, n, at); };
-    m.xTruncate = [](auto* f, auto end) { return page_file::of(f).truncate(end); };
+    m.xRead = [](auto* f, void* out, int n, auto at) {
+      return without_exception([&] { return page_file::of(f).read(out, n, at); });
+    };
+    m.xWrite = [](auto* f, auto* in, int n, auto at) {
+      return without_exception([&] { return page_file::of(f).write(in, n, at); });
+    };
+    m.xTruncate = [](auto* f, auto end) {
+      return without_exception([&] { return page_file::of(f).truncate(end); });
+    };
     m.xFileSize = [](auto* f, auto* size) {
-      *size = page_file::of(f).size();
-      return SQLITE_OK;
+      return without_exception([&] {
+        *size = page_file::of(f).size();
+        return SQLITE_OK;
+      });
     };
     m.xClose = m.xDeviceCharacteristics = [](auto*) { return 0; };
     m.xSync = m.xLock = m.xUnlock = [](auto*, int) { return SQLITE_OK; };
@@ -65,6 +86,7 @@ inline const char* page_file_system() {
     return m;
   }();
   static const char* const name = [] {
+    count_sqlite_memory();
     static sqlite3_vfs system = *sqlite3_vfs_find(nullptr);
     system.zName = "troupe";
     system.szOsFile = sizeof(page_file);
@@ -76,6 +98,14 @@ inline const char* page_file_system() {
     };
     system.xAccess = [](auto*, auto, int, int* exists) { return *exists = 0; };
     system.xDelete = [](auto*, auto, int) { return SQLITE_OK; };
+    static const auto read_clock = system.xCurrentTimeInt64;
+    system.xCurrentTimeInt64 = [](auto* self, auto* now) {
+      auto& call = sqlite_call::current();
+      if (call.is_command) call.rejection = "pass the current time as a value";
+      return read_clock(self, now);
+    };
+    // 'localtime' and 'utc' then fail, because the nodes may be in different time zones.
+    sqlite3_test_control(SQLITE_TESTCTRL_LOCALTIME_FAULT, 1, nullptr);
     sqlite3_vfs_register(&system, 0);
     return system.zName;
   }();

@@ -99,7 +99,8 @@ void processor_control::leave_spared_handler(const actors::replica_facts& facts)
 codec::halt_reply processor_control::halt(const codec::control& at) {
   const auto abandoned = replica_.monitor->abandoned_calls();
   auto reply = halt_replica(*replica_.monitor, at);
-  if (replica_.monitor->abandoned_calls() != abandoned) {
+  if (reply.outcome == codec::halt_outcome::halted ||
+      replica_.monitor->abandoned_calls() != abandoned) {
     actors::send(replica_.fsm_caller, actors::resume{});
   }
   return reply;
@@ -127,6 +128,8 @@ void processor_control::set_aside(control_request&& r) {
   halt_round round{r.wanted, replica_.facts().self, replica_.core->soft().term, is_repeated};
   for (const auto node : replica_.core->peers().members()) round.replies[node] = std::nullopt;
   round.replies[round.leader] = halt(r.wanted);
+  const auto held = replica_.monitor->held();
+  round.is_held = held && held->at == at;
   r.done->if_dropped(entry->not_taken());  // the round has begun, so it is not started again
   run_set_aside(std::move(round), entry, replica_.node.links,
                 [done = std::move(r.done), term = std::move(term)](result outcome) mutable {

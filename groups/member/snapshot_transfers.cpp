@@ -107,12 +107,12 @@ bool snapshot_transfers::is_repair(const raft::message& message) const {
   const auto index = std::get<raft::install_snapshot>(message.body).point.index;
   if (!replica_.entry || index < replica_.applied) return false;
   const auto differs = replica_.entry->differs();
-  const auto blocked_at = replica_.entry->hold()->now();
+  const auto blocked_at = replica_.monitor->held();
   const auto fault = replica_.monitor->facts().fault();
   const bool needs_rebuild = fault.state == codec::replica_state::diverged ||
                              fault.state == codec::replica_state::applied_skipped ||
                              fault.state == codec::replica_state::unsupported_version;
-  return (differs && differs->is_ours) || (blocked_at && index >= blocked_at->index) ||
+  return (differs && differs->is_ours) || (blocked_at && index >= blocked_at->at.index) ||
          (needs_rebuild && message.term.is_none() && index >= fault.at.index);
 }
 
@@ -128,7 +128,7 @@ snapshot_transfers::handling snapshot_transfers::examine(const raft::message& me
   }
   if (!is_repair(message)) return handling::pass_to_core;
   replica_.node.states->distrust(replica_.spec.id);
-  if (replica_.entry->hold()->pass(snapshot->point.index)) {
+  if (replica_.monitor->pass_hold(snapshot->point.index)) {
     actors::log_info("group {}: another node has applied the entry that is blocked on this node",
                      group);
   }

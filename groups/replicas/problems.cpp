@@ -14,7 +14,7 @@ std::string_view summary_of(replica_state state) {
     case replica_state::stuck:
       return "its processor is stuck";
     case replica_state::suspended:
-      return "it is suspended because an entry crashes its processor";
+      return "it is suspended at an entry that its processor cannot apply";
     case replica_state::unsupported_version:
       return "its processor does not support the active version";
     case replica_state::applied_skipped:
@@ -53,7 +53,24 @@ group_problem handler_problem(problem_kind kind, std::string_view condition,
           at.index, at.term};
 }
 
+std::string skip_command(const std::string& group, actors::entry_id at) {
+  return "troupectl group skip " + group + " --index " + to_string(at.index) + " --term " +
+         to_string(at.term);
+}
+
+group_problem memory_problem(const std::string& group, const actors::held_entry& held) {
+  const auto* fix = held.is_halted
+                        ? ", and an unfinished skip has stopped its retries. Restart the node to "
+                          "try again, or finish the skip: "
+                        : ". Give a node more of them, or skip the entry on every replica: ";
+  return {problem_kind::out_of_memory,
+          "entry " + to_string(held.at.index) + " of term " + to_string(held.at.term) +
+              " keeps running out of " + held.lacks + fix + skip_command(group, held.at),
+          held.at.index, held.at.term};
+}
+
 group_problem stuck_problem(const std::string& group, const actors::replica_facts& facts) {
+  if (facts.held && facts.held->keeps_failing()) return memory_problem(group, *facts.held);
   if (const auto& handler = facts.stuck_handler) {
     return handler_problem(problem_kind::stuck, "the processor is stuck", group, handler->at,
                            handler->name);
@@ -74,16 +91,15 @@ group_problem suspended_problem(const std::string& group, const actors::replica_
                            "the replica is suspended because the process crashed or hung", group,
                            at, facts.halted_in);
   }
-  const auto index = to_string(at.index);
-  const auto term = to_string(at.term);
+  if (facts.held && facts.held->is_halted) return memory_problem(group, *facts.held);
   const auto* fix = facts.advice.successor.is_none()
                         ? "Deploy a fixed program, or skip the entry on every replica: "
                         : "Other replicas have applied it, so fix this node or its program, or "
                           "rebuild this replica from them: ";
   return {problem_kind::suspended,
-          "entry " + index + " of term " + term +
+          "entry " + to_string(at.index) + " of term " + to_string(at.term) +
               " crashed the process twice, so this replica is suspended. " + fix +
-              "troupectl group skip " + group + " --index " + index + " --term " + term,
+              skip_command(group, at),
           at.index, at.term};
 }
 
@@ -185,6 +201,10 @@ std::string readiness_reason(const actors::apply_monitor& monitor) {
   const auto summary = summary_of(facts.fault().state);
   const bool has_processor = facts.supported.highest != 0;
   if (summary.empty() || !has_processor || !facts.advice.is_majority_healthy) return {};
+  if (facts.held) {
+    return monitor.name() + ": entry " + to_string(facts.held->at.index) + " waits for " +
+           facts.held->lacks;
+  }
   return monitor.name() + ": " + std::string(summary);
 }
 

@@ -91,7 +91,7 @@ raft::expected<codec::control, error> decide_set_aside(const halt_round& round) 
   }
   if (node_with(halt_outcome::halted).is_none()) {
     return reject(
-        (is_skip ? "no replica is suspended at "
+        (is_skip ? "no replica is suspended or out of memory at "
                  : "no replica is stuck or suspended in a handler of ") +
         (decided.number == 0 ? "a query" : entry + " of term " + to_string(decided.term)) +
         ". See troupectl doctor");
@@ -114,12 +114,13 @@ raft::expected<codec::control, error> decide_set_aside(const halt_round& round) 
     }
     // Only a leader acknowledges writes, and a term has one leader.
     const bool may_have_led = node == round.leader || round.term != decided.term;
-    if (decided.number == 0 || !may_have_led || decided.is_forced) continue;
-    return reject("node " + to_string(node) +
-                  (reply ? " has not stopped at " + entry : " does not respond") +
-                  ", and may have acknowledged writes that depend on the entry. Repeat the "
-                  "command when it runs and has caught up. If it is permanently lost, or is "
-                  "stopped at an earlier entry, add --force");
+    if (decided.number == 0 || !(may_have_led || round.is_held) || decided.is_forced) continue;
+    return reject(
+        "node " + to_string(node) + (reply ? " has not stopped at " + entry : " does not respond") +
+        (may_have_led ? ", and may have acknowledged writes that depend on the entry"
+                      : ", and may have applied the entry") +
+        ". Repeat the command when it runs and has caught up. If it is permanently lost, or is "
+        "stopped at an earlier entry, add --force");
   }
   if (decided.handlers.empty()) {
     return reject(entry + " did not crash in an actor's handler. See troupectl doctor");
@@ -161,6 +162,7 @@ codec::halt_reply halt_replica(actors::apply_monitor& monitor, const codec::cont
   if (const auto stuck = monitor.facts().stuck_handler; stuck && stuck->at == entry) {
     monitor.abandon(entry);
   }
+  monitor.halt_held(entry);
   const auto facts = monitor.facts();
   if (facts.halted == actors::replica_fault{codec::replica_state::suspended, entry}) {
     return {halt_outcome::halted, facts.halted_in};

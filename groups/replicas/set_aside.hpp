@@ -30,6 +30,8 @@ struct halt_round {
   bool is_repeated = false;  ///< an actor has already been set aside at this entry
   /// For every member; nullopt if it did not respond.
   std::map<raft::node_id, std::optional<codec::halt_reply>> replies{};
+  /// The entry has run out of memory on the leader. Any member with more may have applied it.
+  bool is_held = false;
 };
 
 /// A control of the wanted kind with at least one handler, or of kind rebuild or reject_queries.
@@ -41,7 +43,8 @@ void run_set_aside(halt_round round, std::shared_ptr<group_entry> entry,
                    std::shared_ptr<actors::peer_links> links, completion done);
 
 /// Abandons the handler that the replica runs for this entry, or for a query that is stuck if the
-/// index is 0. Call it from the group actor, which must then send its FSM caller `resume`.
+/// index is 0, or ends the retries of an entry that is held for lack of memory. Call it from the
+/// group actor, which must then send its FSM caller `resume`.
 codec::halt_reply halt_replica(actors::apply_monitor& monitor, const codec::control& at);
 
 /// Carries out a control of kind rebuild or reject_queries. Thread-safe.

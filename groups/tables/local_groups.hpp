@@ -11,7 +11,6 @@
 #include <string>
 #include <vector>
 
-#include "actors/apply_hold.hpp"
 #include "actors/applying/apply_monitor.hpp"
 #include "actors/published.hpp"
 #include "codec/group_level.hpp"
@@ -107,11 +106,17 @@ class group_entry {
   void note_snapshot_part() { has_snapshot_part_ = true; }
   /// Whether one has arrived since the last call.
   bool take_snapshot_part() { return has_snapshot_part_ && has_snapshot_part_.exchange(false); }
+  /// The voters that a restore on this node has made learners. Below feature::closed_groups, the
+  /// log does not tell them from other learners. Ascending.
+  [[nodiscard]] std::vector<raft::node_id> demoted_voters() const {
+    return demoted_voters_.get().value_or(std::vector<raft::node_id>{});
+  }
+  void set_demoted_voters(std::vector<raft::node_id> nodes) {
+    demoted_voters_.set(std::move(nodes));
+  }
   /// Its data were lost or damaged, and its log does not go back far enough to make them again.
   void set_lacks_data(bool does) { lacks_data_ = does; }
   [[nodiscard]] bool lacks_data() const { return lacks_data_; }
-  /// What its members say of an entry that cannot be applied here, one after the other.
-  [[nodiscard]] const std::shared_ptr<actors::apply_hold>& hold() const { return hold_; }
   [[nodiscard]] const std::shared_ptr<actors::apply_monitor>& monitor() const { return monitor_; }
 
   /// Called before the group's replica starts. A gate is set at most once.
@@ -170,23 +175,24 @@ class group_entry {
   actors::published<group_actor> actor_;
   newest_batch proposals_;
   actors::published<difference> differs_;
+  actors::published<std::vector<raft::node_id>> demoted_voters_;
   std::atomic<std::uint64_t> to_heal_{0};
-  std::shared_ptr<actors::apply_hold> hold_ = std::make_shared<actors::apply_hold>();
   std::shared_ptr<actors::apply_monitor> monitor_ =
       std::make_shared<actors::apply_monitor>(name_, id_);
 };
 
 /// It needs the state of a node that has applied more.
 inline bool wants_data(const group_entry& g) {
-  const auto held = g.hold()->now();
+  const auto held = g.monitor()->held();
   return g.lacks_data() || (held && held->can_be_given);
 }
 
 /// Why the group is not ready here; empty when it holds nothing up.
 inline std::string held_up(const group_entry& g) {
   if (g.lacks_data()) return g.name() + ": waits for a snapshot from another node";
-  if (const auto held = g.hold()->now()) {
-    return g.name() + ": entry " + to_string(held->index) + " waits for " + held->lacks;
+  // One command may run out of memory on every node; see readiness_reason().
+  if (const auto held = g.monitor()->held(); held && !held->is_skippable) {
+    return g.name() + ": entry " + to_string(held->at.index) + " waits for " + held->lacks;
   }
   const auto differs = g.differs();
   if (!differs || !differs->is_ours) return {};

@@ -49,6 +49,7 @@ kind_sums sum_up_kinds(const node_status& node) {
   };
   for (const auto& group : node.groups) count(group);
   for (const auto& group : node.unregistered) count(group.stored);
+  for (const auto& [kind, replicas] : node.not_started) sums[kind].with_problem += replicas;
   return sums;
 }
 

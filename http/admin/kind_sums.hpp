@@ -15,7 +15,7 @@ struct kind_sum {
   std::uint64_t replicas = 0;
   std::uint64_t led = 0;  ///< by this node
   std::uint64_t leaderless = 0;
-  std::uint64_t with_problem = 0;
+  std::uint64_t with_problem = 0;  ///< also those that have not started, unlike `replicas`
   std::uint64_t differing = 0;  ///< from a replica on another node
   std::uint64_t pending_proposals = 0;
   // The highest of any one replica.

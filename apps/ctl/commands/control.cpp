@@ -114,8 +114,8 @@ void add_control_commands(CLI::App& group, command& selected) {
   add("reset-time", "set a timed group, or all groups of a kind, back to cluster time",
       reset_group_time);
 
-  const auto [skip, skipped] =
-      add("skip", "discard a command that crashes the processor, on every replica", skip_entry);
+  const auto [skip, skipped] = add(
+      "skip", "discard a command that crashes or runs out of memory, on every replica", skip_entry);
   skip->add_option("--index", skipped->index, "log index of the entry, as shown by doctor")
       ->required();
   skip->add_option("--term", skipped->term, "term of the entry, as shown by doctor")->required();
