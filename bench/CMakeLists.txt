@@ -4,9 +4,10 @@ find_package(nlohmann_json 3.11 REQUIRED)
 file(GLOB programs CONFIGURE_DEPENDS programs/*.cpp)
 file(GLOB actor_scenarios CONFIGURE_DEPENDS durable/*.cpp)
 file(GLOB nacos_loads CONFIGURE_DEPENDS nacos/*.cpp)
+file(GLOB tenant_loads CONFIGURE_DEPENDS tenant_loads/*.cpp)
 troupe_folder(bench DEPENDS troupe::processors
               PRIVATE_DEPENDS Boost::headers Threads::Threads nlohmann_json::nlohmann_json
-              WITHOUT ${programs} ${actor_scenarios} ${nacos_loads})
+              WITHOUT ${programs} ${actor_scenarios} ${nacos_loads} ${tenant_loads})
 
 if(TROUPE_APPS)
   add_executable(troupe-bench programs/troupe_bench.cpp)
@@ -39,9 +40,18 @@ if(TROUPE_APPS)
   target_link_libraries(troupe-bench-tenants PRIVATE troupe::server_core)
   add_executable(troupe-bench-group-faults EXCLUDE_FROM_ALL programs/troupe_bench_group_faults.cpp)
   target_link_libraries(troupe-bench-group-faults PRIVATE troupe::testing)
+  # Built on request, for bench/neighbour.
+  add_executable(troupe-bench-neighbour EXCLUDE_FROM_ALL programs/troupe_bench_neighbour.cpp
+                 ${tenant_loads})
+  troupe_compile_together(troupe-bench-neighbour ${tenant_loads})
+  target_link_libraries(troupe-bench-neighbour PRIVATE troupe_bench Boost::headers troupe::allocator)
+  add_executable(troupe-bench-neighbour-node EXCLUDE_FROM_ALL
+                 programs/troupe_bench_neighbour_node.cpp)
+  target_link_libraries(troupe-bench-neighbour-node PRIVATE troupe::server_core)
   set_target_properties(troupe-bench troupe-bench-writers troupe-bench-node troupe-bench-actors
                         troupe-bench-actors-node troupe-bench-actors-workflows troupe-bench-nacos
-                        troupe-bench-group-faults troupe-bench-tenants
+                        troupe-bench-group-faults troupe-bench-tenants troupe-bench-neighbour
+                        troupe-bench-neighbour-node
                         PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/apps")
   if(TROUPE_NACOS)  # built on request, for bench/growth
     add_executable(troupe-bench-growth-node EXCLUDE_FROM_ALL programs/troupe_bench_growth_node.cpp)

@@ -8,6 +8,7 @@ import textwrap
 
 from comparison.cloud import WAITS
 
+from . import neighbour_table
 from .loads import IDLE_GROUPS, RATE, TABLES
 from .markdown import table
 
@@ -122,4 +123,5 @@ def conditions(results):
 def of(results):
     return string.Template(TEXT.read_text(encoding="utf-8")).substitute(
         {name: table_of(results, rows) for name, rows in TABLES.items()},
+        neighbour=neighbour_table.as_markdown(results.get("neighbour", {}).get("figures", {})),
         conditions=conditions(results), losses=losses(results))

@@ -6,7 +6,7 @@ Figures map "SERIES, UNIT" to one value per round, as in the output of bench/act
 from typing import Any
 
 from comparison import databases, dbos, figures, peer_programs, restate
-from report import peer_table
+from report import neighbour_table, peer_table
 
 Figures = dict[str, list[float]]
 NACOS_ROWS = "memory,query,read,ephemeral,persistent,publish,publish_single,read_single"
@@ -39,6 +39,7 @@ def commands(is_quick: bool) -> dict[str, list[str]]:
         "idle": "lost_node " + ("--groups 1000 --seconds 1" if is_quick else "--seconds 5"),
         "recovery": "targets recovery --groups 1000 --placement with --rounds "
                     + ("1" if is_quick else "3"),
+        "neighbour": f"neighbour {times(3, 6)}",
         "overview": f"targets overview {times(5, 2)}",
         "batches": f"actors batches {times(5, 2, few)}",
         "keyed": f"actors keyed {times(3, 3, few)}",
@@ -79,4 +80,6 @@ def read(program: str, output: Any) -> tuple[Figures, str]:
     for name, values in figures_of(program, output).items():
         for value in values:
             found.add(name, round(value, 3))
+    if program == "neighbour":
+        return found.rounds, neighbour_table.as_text(found.rounds)
     return found.rounds, peer_table.as_text(output) if program == "peers" else found.as_text()

@@ -7,7 +7,7 @@ import unittest
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 sys.path.insert(0, str(ROOT / "bench"))
 
-from comparison import growth_cases  # noqa: E402  (found through the path above)
+from comparison import growth_cases, neighbour_phases  # noqa: E402
 from report import loads, page, parts  # noqa: E402  (found through the path above)
 
 MACHINE = {"cores": 2, "processor": "one", "memory_gib": 4, "file_system": "ext4", "sync_ms": 0.2}
@@ -63,7 +63,8 @@ class ReportTest(unittest.TestCase):
         shown = [(row.part, series, row.unit) for row in ROWS
                  for series in (row.series, *(one.series for one in row.versus if one.shown))]
         self.assertEqual(len(shown), len(set(shown)))
-        self.assertEqual({row.part for row in ROWS}, set(parts.commands(is_quick=False)))
+        self.assertEqual({row.part for row in ROWS} | {"neighbour"},
+                         set(parts.commands(is_quick=False)))
 
     def test_the_page_names_failed_parts_and_parts_from_another_commit(self):
         text = words_of({"keyed": part({}, error="exit code 1"), "costs": part({}),
@@ -80,6 +81,29 @@ class ReportTest(unittest.TestCase):
         self.assertNotIn("/some/path", str(figures))
         self.assertIn("| 9/s | r-nacos | 3/s, with failed requests |  |",
                       page.of({"nacos": part(figures)}))
+
+
+class NeighbourTest(unittest.TestCase):
+    def page_with(self, changed):
+        """Each latency is 1, 2 and 4 ms in the three rounds, unless `changed` has it."""
+        figures = {}
+        for phase in ("alone", "waits"):
+            figures |= {f"Troupe, {phase}, {group}, {request}, {key} ms": [1, 2, 4]
+                        for group in neighbour_phases.QUIET
+                        for request in neighbour_phases.REQUESTS for key in ("p50", "p99")}
+            figures |= {f"Troupe, {phase}, {name}": [0, 0, 0]
+                        for name in ("errors", "exited nodes", "neighbour")}
+        figures |= {f"Troupe, waits, {name}": values for name, values in changed.items()}
+        return page.of({"neighbour": part(figures)})
+
+    def test_a_cell_has_the_worst_request_and_is_bold_above_its_target(self):
+        text = self.page_with({"tenant:same-node, read, p50 ms": [4, 8, 4],
+                               "tenant:other-node, wait, p99 ms": [4, 8, 4]})
+        self.assertIn("| 0 | **4 ms (4 ×)** | 2 ms (1 ×) | 2 ms (1 ×) | 4 ms (4 ×) |", text)
+
+    def test_one_rounds_errors_and_a_request_that_never_succeeds_are_misses(self):
+        text = self.page_with({"errors": [0, 7, 0], "tenant:same-node, wait, p50 ms": [0, 0, 0]})
+        self.assertIn("| **7** | **all failed** |", text)
 
 
 class GrowthTest(unittest.TestCase):
