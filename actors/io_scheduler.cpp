@@ -58,7 +58,8 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
       : abstract_coordinator(system),
         io_(io),
         threads_(threads),
-        processors_(threads, threads,
+        // A processor uses one thread at a time, so with two it cannot hold up the others.
+        processors_(std::max<std::size_t>(threads, 2), std::max<std::size_t>(threads, 2),
                     [this](caf::resumable* actor) { return run_processor(*actor); }),
         blocking_(std::numeric_limits<std::size_t>::max(), threads,
                   [this](caf::resumable* actor) { return run_processor(*actor); }) {}

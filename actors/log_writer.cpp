@@ -173,7 +173,7 @@ bool write_as_owner(self_pointer self) {
     return false;
   }
   const auto ended = self->clock().now();
-  state.options.synced(ended - begun);
+  state.options.synced(ended - begun, state.queued_bytes);
   if (ended - begun >= slow_write && ended >= state.slow_told_until) {
     state.slow_told_until = ended + slow_write_pause;
     log_warning("the disk is slow: a log write took {} ms",
@@ -210,6 +210,8 @@ void write_queued(self_pointer self) {
     return;
   }
   if (std::exchange(state.is_waiting, false)) log_info("log writes have resumed");
+  // Or the next commands would be admitted by a free space that lacks this write.
+  if (state.queued_bytes >= look_bytes) look_at_disk(self);
   state.options.watch->end();
   state.queued.clear();
   state.queued_bytes = 0;

@@ -58,7 +58,8 @@ struct log_writer_options {
   std::shared_ptr<peer_links> links;
   fatal_handler fatal;
   std::shared_ptr<write_watch> watch = std::make_shared<write_watch>();
-  std::function<void(clock::duration)> synced = [](clock::duration) {};  ///< by one write and sync
+  /// Gets the duration and the bytes of each write with its sync.
+  std::function<void(clock::duration, std::uint64_t)> synced = [](auto, auto) {};
   /// Called before anything of this level is written, and with that of each group that is loaded.
   std::function<persistence::status(codec::group_level)> raise_level = [](auto) {
     return persistence::status{};

@@ -11,7 +11,8 @@ namespace {
 
 struct load_reading {
   std::chrono::steady_clock::time_point at;
-  std::chrono::nanoseconds busy{};
+  std::chrono::nanoseconds ran{};
+  std::chrono::nanoseconds waited{};
 };
 
 /// The kernel's Documentation/scheduler/sched-stats.rst describes the file. Its first field, the
@@ -29,14 +30,25 @@ std::chrono::nanoseconds ran_on_core() {
   return std::chrono::seconds{ran.tv_sec} + std::chrono::nanoseconds{ran.tv_nsec};
 }
 
+thread_shares shares_since(load_reading& last) {
+  const auto before =
+      std::exchange(last, {std::chrono::steady_clock::now(), ran_on_core(), waited_for_core()});
+  if (before.ran.count() == 0 || last.at <= before.at) return {};
+  const std::chrono::duration<double> passed = last.at - before.at;
+  return {(last.ran - before.ran) / passed, (last.waited - before.waited) / passed};
+}
+
 }  // namespace
 
 double thread_load() {
   thread_local load_reading last;
-  const auto before =
-      std::exchange(last, {std::chrono::steady_clock::now(), ran_on_core() + waited_for_core()});
-  if (before.busy.count() == 0 || last.at <= before.at) return 0;
-  return std::chrono::duration<double>(last.busy - before.busy) / (last.at - before.at);
+  const auto shares = shares_since(last);
+  return shares.running + shares.waiting;
+}
+
+thread_shares thread_load_parts() {
+  thread_local load_reading last;
+  return shares_since(last);
 }
 
 }  // namespace troupe::actors

@@ -2,7 +2,6 @@
 // sockets or of what the objects are.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -35,19 +34,14 @@ class frame_batch {
   }
 
   /// Everything collected so far, as frames one after the other; empty when there is nothing.
-  /// Once they have `bytes_goal`, further frames stay for the next call.
-  [[nodiscard]] std::string take_frames(std::size_t bytes_goal = SIZE_MAX) {
+  [[nodiscard]] std::string take_frames() {
     std::string frames;
-    frames.reserve(std::min(bytes(), bytes_goal) + (bodies_.size() * codec::frame_header_bytes));
-    std::size_t taken = 0;
-    auto body = bodies_.begin();
-    for (; body != bodies_.end() && taken < bytes_goal; ++body) {
-      frames += codec::encode_frame_header(kind_, *body);
-      frames += *body;
-      taken += body->size();
+    frames.reserve(bytes() + (bodies_.size() * codec::frame_header_bytes));
+    for (const auto& body : bodies_) {
+      frames += codec::encode_frame_header(kind_, body);
+      frames += body;
     }
-    bodies_.erase(bodies_.begin(), body);
-    full_bytes_ = bodies_.empty() ? 0 : full_bytes_ - taken;
+    clear();
     return frames;
   }
 

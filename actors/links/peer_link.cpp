@@ -5,10 +5,11 @@
 
 #include "actors/alarm.hpp"
 #include "actors/direct.hpp"
-#include "actors/links/frame_batch.hpp"
+#include "actors/links/link_queue.hpp"
 #include "actors/links/peer_dialer.hpp"
 #include "actors/logging.hpp"
 #include "actors/recent_events.hpp"
+#include "codec/group_name.hpp"
 #include "codec/raft_codec.hpp"
 
 namespace troupe::actors {
@@ -25,8 +26,8 @@ struct link_state {
   bool writing = false;          ///< the socket has not taken the last frames yet
   bool was_lost = false;         ///< an earlier connection has closed
   bool flush_sent = false;
-  frame_batch messages{codec::frame_kind::raft_messages};
-  frame_batch requests{codec::frame_kind::requests};
+  std::optional<link_queue> messages;  ///< optional only because CAF default-constructs a state
+  std::optional<link_queue> requests;
   std::unordered_map<std::uint64_t, forward_request> unanswered;
   std::uint64_t next_request = 1;
   alarm next_sweep;
@@ -35,7 +36,7 @@ struct link_state {
 
   [[nodiscard]] bool is_up() const { return connection != 0; }
   void show_queues() const {
-    shown_bytes->store(std::max(messages.bytes(), requests.bytes()), std::memory_order_relaxed);
+    shown_bytes->store(std::max(messages->bytes(), requests->bytes()), std::memory_order_relaxed);
     shown_requests->store(unanswered.size(), std::memory_order_relaxed);
   }
 };
@@ -54,22 +55,26 @@ void write_queued(self_pointer self) {
   auto& state = self->state;
   state.flush_sent = false;
   if (state.writing || !state.is_up()) return;
-  // A follower that catches up fills the queue, and copying all of it takes 25 ms.
-  constexpr std::size_t portion = 1U << 20U;
-  auto frames = state.messages.take_frames(portion);
-  frames += state.requests.take_frames(portion);
+  auto frames = state.messages->take_frames();
+  frames += state.requests->take_frames();
   state.show_queues();
   if (frames.empty()) return;
   state.writing = true;
   state.socket->send(state.connection, std::move(frames));
 }
 
-/// Where the next message of `group` may be put, null when it has to be dropped.
-std::string* room_for_messages(link_state& state, raft::group_id group) {
-  if (!state.is_up()) return nullptr;
-  if (state.messages.bytes() < state.options.queued_bytes_max) return &state.messages.open();
+/// False if the message has to be dropped.
+template <class Encoder>
+bool queue_message(link_state& state, raft::group_id group, const Encoder& encode) {
+  if (!state.is_up()) return false;
+  if (state.messages->add(group, 0, encode)) return true;
   state.options.lost(group);
-  return nullptr;
+  return false;
+}
+
+void reject_unsent(const link_state& state, const forward_request& job) {
+  job.done->fail(error_code::overloaded,
+                 "too many requests are pending for node " + to_string(state.options.peer));
 }
 
 void answer(forward_request& waiting, codec::request_reply& r) {
@@ -115,13 +120,12 @@ void forward(self_pointer self, forward_request& job) {
                                                        state.options.host + ":" +
                                                        state.options.port + ") is not connected");
   }
-  if (state.unanswered.size() >= state.options.requests_max ||
-      state.requests.bytes() >= state.options.queued_bytes_max) {
-    return job.done->fail(error_code::overloaded, "too many requests are pending for node " +
-                                                      to_string(state.options.peer));
-  }
   job.request.id = state.next_request++;
-  codec::append_request(job.request, state.requests.open());
+  const auto encode = [&job](std::string& room) { codec::append_request(job.request, room); };
+  if (state.unanswered.size() >= state.options.requests_max ||
+      !state.requests->add(codec::group_id_of(job.request.group), job.request.id, encode)) {
+    return reject_unsent(state, job);
+  }
   job.request.data = {};
   state.unanswered.emplace(job.request.id, std::move(job));
   sweep_later(self);
@@ -136,8 +140,8 @@ void on_down(self_pointer self, const link_down& down) {
   state.was_lost = true;
   state.connection = 0;
   state.writing = false;
-  state.messages.clear();
-  state.requests.clear();
+  state.messages->clear();
+  state.requests->clear();
   auto lost = std::exchange(state.unanswered, {});
   state.show_queues();
   for (auto& [id, waiting] : lost) {
@@ -215,6 +219,13 @@ peer_link_actor::behavior_type make_link(self_pointer self, peer_link_options op
   const auto& o = state.options;
   state.shown_bytes = o.queues->add("link_bytes", o.queued_bytes_max);
   state.shown_requests = o.queues->add("link_requests", o.requests_max);
+  state.messages.emplace(codec::frame_kind::raft_messages, o.queued_bytes_max,
+                         [&o](raft::group_id group, std::uint64_t) { o.lost(group); });
+  state.requests.emplace(codec::frame_kind::requests, o.queued_bytes_max,
+                         [&state](raft::group_id, std::uint64_t id) {
+                           const auto dropped = state.unanswered.extract(id);
+                           if (dropped) reject_unsent(state, dropped.mapped());
+                         });
   dialer_options dial;
   dial.host = o.host;
   dial.port = o.port;
@@ -236,14 +247,14 @@ peer_link_actor::behavior_type make_link(self_pointer self, peer_link_options op
   return {
       [=](forward_request& job) { forward(self, job); },
       [=](outbound_encoded& out) {
-        auto* room = room_for_messages(self->state, out.group);
-        if (room == nullptr) return;
-        if (room->empty()) {
-          *room = std::move(out.bytes);
-        } else {
-          room->append(out.bytes);
-        }
-        flush_later(self);
+        const auto encode = [&out](std::string& room) {
+          if (room.empty()) {
+            room = std::move(out.bytes);
+          } else {
+            room.append(out.bytes);
+          }
+        };
+        if (queue_message(self->state, out.group, encode)) flush_later(self);
       },
       [=](flush) { write_queued(self); },
       [=](const link_drained& drained) {
@@ -254,9 +265,8 @@ peer_link_actor::behavior_type make_link(self_pointer self, peer_link_options op
       [=](link_replies& arrived) { on_replies(self->state, arrived); },
       [=](const outbound& out) {
         for (const auto& m : out.messages) {
-          auto* room = room_for_messages(self->state, out.group);
-          if (room == nullptr) break;
-          codec::append_message(out.group, m, *room);
+          const auto encode = [&](std::string& room) { codec::append_message(out.group, m, room); };
+          if (!queue_message(self->state, out.group, encode)) break;
         }
         flush_later(self);
       },

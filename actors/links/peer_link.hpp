@@ -9,7 +9,7 @@
 //   blocks   no
 //   bound    queued_bytes_max: beyond it, and while the link is down, messages are dropped and the
 //            groups told (they probe again), requests are refused as unreachable (not sent);
-//            requests_max unanswered requests
+//            requests_max unanswered requests. Groups share the bytes by link_queue.hpp
 #pragma once
 
 #include <boost/asio/io_context.hpp>

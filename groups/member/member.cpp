@@ -16,6 +16,7 @@
 #include "codec/session_codec.hpp"
 #include "groups/member/command_checks.hpp"
 #include "groups/replicas/problems.hpp"
+#include "groups/time/clock_exchange.hpp"
 
 namespace troupe::groups {
 
@@ -101,7 +102,6 @@ void member::start_actors(std::shared_ptr<persistence::group_state> data) {
   actors::fsm_caller_options caller{self, processor_, node.ticker, data, node.fatal};
   caller.group = spec.name;
   caller.at_comparison = [all = node.monitors, id = spec.id] { all->reached_comparison(id); };
-  if (entry) caller.hold = entry->hold();
   connect_gate(spec, caller);
   replica_.fsm_caller = actors::spawn_fsm_caller(system, std::move(caller));
   timer_ = actors::spawn_election_timer(system, node.ticker, self);
@@ -151,6 +151,9 @@ void member::advance(clock::time_point now) {
   if (is_stalled && replica_.leads()) core().tick(std::exchange(ticks, 0));
   core().storage_stalled(is_stalled || yields);
   core().tick(ticks);
+  // The others may have elected another leader during a suspend, which the ticks do not count.
+  const bool has_leases = replica_.facts().reads == raft::read_policy::lease;
+  if (has_leases && suspends_.has_jumped(read_local_time())) core().end_lease();
   if (node.link_changes->latest() != link_event_) notice_link_events(now);
 }
 
@@ -160,6 +163,7 @@ void member::propose(std::shared_ptr<open_batch> batch) {
 }
 
 void member::query(query_request&& r) {
+  if (!r.after) pace_.queried();
   const bool needs_flush = r.consistency == consistency::linearizable || membership_.is_fenced() ||
                            is_out_of_service(replica_.monitor->state());
   if (needs_flush) return queries_.push_back(std::move(r));
@@ -204,6 +208,7 @@ void member::applied(const actors::applied& batch, clock::time_point now) {
                          : batch.index;
   snapshots_.applied(now);
   time_.applied(batch);
+  count_applied(replica_, now);
 }
 
 void member::notice_link_events(clock::time_point now) {
@@ -276,8 +281,9 @@ void member::apply_now() {
 // ---- flush -------------------------------------------------------------------------------------
 
 void member::flush(clock::time_point now) {
-  const bool waits = waits_for_turn(now);
-  if (!waits) close_batch();
+  const auto waiting = ask_for_turn(now);
+  const bool waits = waiting != wait::none;
+  if (!waits) take_turn();
   if (membership_.is_fenced()) {
     reject_collected(membership_.rejection());
     handle_output(now);  // applies what is known to be committed, so administrators can sign in
@@ -319,8 +325,11 @@ void member::flush(clock::time_point now) {
     if (!handle_output(now)) return;
   } while (!writes_.wait(core(), !traced_.empty()));
 
-  permit_.update(core().commit(), waits, now);
-  if (waits && !waits_for_turn(now)) flush_soon();  // this flush has committed the last batch
+  pace_.report(now);
+  permit_.update(core().commit(), waiting == wait::for_place, now);
+  // This flush may have committed the last batch, or have left proposals for the next.
+  if ((waits || open_) && ask_for_turn(now) == wait::none) flush_soon();
+  reject_overdue(now);
   follow_read_lag(now);
   agreement_.flushed();
   start_.flushed(now);
@@ -356,20 +365,54 @@ batch_limiter* member::limiter() const {
   return replica_.spec.name == codec::directory_group_name ? nullptr : replica_.node.turns.get();
 }
 
+group_pace member::make_pace() const {
+  const auto& spec = replica_.spec;
+  const bool is_of_app = spec.is_shard() && !spec.is_of_kind;
+  // The node's ticker is too coarse for this.
+  return {spec.name == codec::directory_group_name ? nullptr : replica_.node.pace.get(),
+          is_of_app ? codec::group_id_of(spec.app) : spec.id, [this](auto pause) {
+            caf::delayed_anon_send(replica_.host.self, pause, actors::flush{});
+          }};
+}
+
 /// Any thread may call it.
 void member::flush_soon() const {
   send(replica_.host.self, actors::flush{});
 }
 
-bool member::waits_for_turn(clock::time_point now) {
+member::wait member::ask_for_turn(clock::time_point now) {
   const bool has_proposals = open_ || !proposals_.empty();
-  return has_proposals && replica_.leads() && !membership_.is_fenced() &&
-         !permit_.may_propose(core().commit(), now);
+  if (!has_proposals || !replica_.leads() || membership_.is_fenced()) return wait::none;
+  if (!pace_.may_propose(core().peers(), now)) return wait::for_pace;
+  return permit_.may_propose(core().commit(), now) ? wait::none : wait::for_place;
+}
+
+/// What the group's pace does not allow yet stays in the open batch.
+void member::take_turn() {
+  if (!open_) return;
+  if (!replica_.leads() || membership_.is_fenced()) return close_batch();
+  auto taken = open_->take_up_to(pace_.allowance());
+  pace_.spend(taken.cost);
+  if (taken.is_last) open_.reset();
+  collect(std::move(taken.proposals));
+}
+
+void member::reject_overdue(clock::time_point now) {
+  const auto cutoff = open_ ? pace_.take_cutoff(now) : std::nullopt;
+  if (!cutoff) return;
+  for (const auto& r : open_->take_due(*cutoff)) {
+    r.done->fail(error_code::overloaded,
+                 "group '" + replica_.spec.name +
+                     "' is slowed down because it uses the most of a busy node, and the write "
+                     "would not be applied in time; send fewer writes at once");
+  }
 }
 
 void member::close_batch() {
-  if (!open_) return;
-  auto taken = std::exchange(open_, nullptr)->take();
+  if (open_) collect(std::exchange(open_, nullptr)->take());
+}
+
+void member::collect(std::vector<propose_request> taken) {
   if (proposals_.empty()) return proposals_.swap(taken);
   std::ranges::move(taken, std::back_inserter(proposals_));
 }
@@ -622,7 +665,9 @@ void member::send_messages(std::vector<raft::message>&& messages) {
 void member::write(raft::write&& w, clock::time_point now) {
   changes_.appended(w.entries);
   const auto bytes = snapshots_.appended(w.entries);
+  count_appended(replica_, bytes, now);
   rescue_.appended(w.entries);
+  pace_.appended(w.entries);
   actors::append_job job;
   job.group = replica_.spec.id;
   job.mark = writes_.add(w.sequence, bytes, now);

@@ -16,6 +16,7 @@
 #include "groups/member/batch_permit.hpp"
 #include "groups/member/candidacy.hpp"
 #include "groups/member/cluster_agreement.hpp"
+#include "groups/member/group_pace.hpp"
 #include "groups/member/group_time.hpp"
 #include "groups/member/membership_changes.hpp"
 #include "groups/member/membership_watch.hpp"
@@ -30,6 +31,7 @@
 #include "groups/member/snapshot_transfers.hpp"
 #include "groups/member/start_report.hpp"
 #include "groups/member/traced_entries.hpp"
+#include "groups/time/suspend_watch.hpp"
 #include "persistence/log_time.hpp"
 
 namespace troupe::groups {
@@ -107,9 +109,15 @@ class member {
   void publish_service();
   void campaign_if_due(clock::time_point now);
   [[nodiscard]] batch_limiter* limiter() const;
+  [[nodiscard]] group_pace make_pace() const;
   void flush_soon() const;
-  [[nodiscard]] bool waits_for_turn(clock::time_point now);
+  /// Why the collected proposals cannot go to the core yet.
+  enum class wait : std::uint8_t { none, for_pace, for_place };
+  [[nodiscard]] wait ask_for_turn(clock::time_point now);
+  void take_turn();
+  void reject_overdue(clock::time_point now);
   void close_batch();
+  void collect(std::vector<propose_request> taken);
   void reject_collected(const error& why);
   void postpone_proposals();
   void postpone_collected();
@@ -143,6 +151,7 @@ class member {
   std::shared_ptr<open_batch> open_;        ///< has later ones; may be null
   std::vector<query_request> queries_;      ///< collected for the next flush
   batch_permit permit_{limiter(), [this] { flush_soon(); }};
+  group_pace pace_ = make_pace();
   pending_reads reads_;
   read_lag lag_{replica_.facts().election_timeout()};
   pending_writes writes_;
@@ -152,6 +161,7 @@ class member {
 
   actors::election_timer_actor timer_;
   std::optional<actors::tick_counter> ticks_;
+  suspend_watch suspends_{5};  ///< a lease has a margin for a shorter one
   clock::time_point wakes_at_ = clock::time_point::max();  ///< the timer's pending deadline
   candidacy candidacy_{replica_.facts(), replica_.spec.id};
   std::uint64_t link_event_ = 0;      ///< the latest that the core knows of

@@ -1,12 +1,17 @@
 #include "groups/processing/query_pool.hpp"
 
 #include <algorithm>
+#include <bit>
+#include <caf/detail/scope_guard.hpp>
 #include <deque>
 #include <exception>
 #include <mutex>
 
 #include "actors/applying/monitored_state.hpp"
+#include "actors/fair_shares.hpp"
 #include "actors/logging.hpp"
+#include "actors/preemptible.hpp"
+#include "groups/processing/query_turns.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -15,6 +20,7 @@ struct pooled_query {
   std::shared_ptr<const processor> answerer;
   actors::waiting_query query;
   std::shared_ptr<persistence::group_state> data;
+  bool is_slow = false;  ///< probably, because the group's last one was
 };
 
 struct worker {
@@ -50,31 +56,66 @@ void fail_reading(actors::promise& done, const persistence::status& why) {
 }  // namespace
 
 struct query_pool::desk {
+  /// The address of a replica's state, which its queries keep alive.
+  using group_key = std::uintptr_t;
+
+  desk(std::size_t threads, std::uint32_t limit) : queries_max(limit), turns(threads) {}
+
   std::mutex guard;
-  std::uint32_t queries_max = 0;
-  std::deque<pooled_query> waiting;
+  const std::uint32_t queries_max;
+  query_turns<group_key, pooled_query> turns;
+  actors::fair_shares<group_key> counted;  ///< the waiting queries that count for `queries_max`
   const actors::queue_length length = std::make_shared<std::atomic<std::size_t>>(0);
   std::vector<worker> workers;  ///< none once the pool was stopped
 
-  /// While something waits, nobody is idle.
-  void wake(worker& w) {
-    if (w.at_work || waiting.empty()) return;
-    w.at_work = true;
-    actors::send(w.actor, answer_next{});
+  static group_key key_of(const pooled_query& q) { return std::bit_cast<group_key>(q.data.get()); }
+  /// The node's limit on waits covers a query that has waited, and one write may wake thousands.
+  static bool is_counted(const pooled_query& q) { return !q.query.after; }
+
+  void wake_one() {
+    const auto idle = std::ranges::find(workers, false, &worker::at_work);
+    if (idle == workers.end() || !turns.can_start()) return;
+    idle->at_work = true;
+    actors::send(idle->actor, answer_next{});
+  }
+
+  /// Returns the query that does not fit: this one, or one of the group that has the most.
+  std::optional<pooled_query> add(pooled_query q) {
+    const auto group = key_of(q);
+    const bool counts = is_counted(q);
+    std::optional<pooled_query> rejected;
+    if (counts && counted.total() >= queries_max) {
+      const auto largest = counted.gives_way_to(group);
+      if (!largest) return q;
+      rejected = turns.remove_newest(*largest, is_counted);
+      counted.remove(*largest);
+    }
+    turns.add(group, std::move(q));
+    if (counts) counted.add(group);
+    *length = counted.total();
+    wake_one();
+    return rejected;
   }
 
   std::optional<pooled_query> take(const caf::actor_addr& who) {
     std::lock_guard lock(guard);
-    if (!waiting.empty()) {
-      std::optional<pooled_query> next(std::move(waiting.front()));
-      waiting.pop_front();
-      *length = waiting.size();
-      return next;
+    if (turns.can_start()) {
+      auto [group, next] = turns.start();
+      next.is_slow = !turns.is_quick(group);
+      if (is_counted(next)) counted.remove(group);
+      *length = counted.total();
+      wake_one();
+      return std::move(next);
     }
     for (auto& w : workers) {
       if (w.actor.address() == who) w.at_work = false;
     }
     return std::nullopt;
+  }
+
+  void finish(const pooled_query& q, clock::duration took) {
+    std::lock_guard lock(guard);
+    turns.finish(key_of(q), took);
   }
 };
 
@@ -92,17 +133,26 @@ std::pair<std::unique_ptr<persistence::state_view>, raft::log_index> view_with_i
   }
 }
 
+void run_query(pooled_query& q, clock::time_point now) {
+  std::optional<actors::preemptible> gives_way;
+  if (q.is_slow) gives_way.emplace();
+  const auto* monitored = dynamic_cast<const actors::monitored_state*>(q.data.get());
+  auto* const monitor = monitored == nullptr ? nullptr : &monitored->monitor();
+  std::optional<actors::processor_call> call;
+  if (monitor != nullptr) call.emplace(*monitor, actors::activity::pooled_query);
+  const auto [view, index] = view_with_index(*q.data, q.query.after.has_value());
+  answer_query(*q.answerer, q.query, *view, now, monitor, index);
+}
+
 query_worker_actor::behavior_type make_worker(query_worker_actor::pointer self,
                                               std::shared_ptr<query_pool::desk> desk) {
   return {[=](answer_next) {
     auto next = desk->take(self->address());
     if (!next) return;
-    const auto* monitored = dynamic_cast<const actors::monitored_state*>(next->data.get());
-    auto* const monitor = monitored == nullptr ? nullptr : &monitored->monitor();
-    std::optional<actors::processor_call> call;
-    if (monitor != nullptr) call.emplace(*monitor, actors::activity::pooled_query);
-    const auto [view, index] = view_with_index(*next->data, next->query.after.has_value());
-    answer_query(*next->answerer, next->query, *view, self->clock().now(), monitor, index);
+    const auto began = self->clock().now();
+    const auto finish =
+        caf::detail::make_scope_guard([&] { desk->finish(*next, self->clock().now() - began); });
+    if (!next->query.done->is_abandoned()) run_query(*next, began);
     actors::send(query_worker_actor(self), answer_next{});
   }};
 }
@@ -127,9 +177,8 @@ void answer_query(const processor& p, actors::waiting_query& query,
 }
 
 query_pool::query_pool(caf::actor_system& system, std::size_t workers, std::uint32_t queries_max)
-    : system_(system), desk_(std::make_shared<desk>()) {
-  desk_->queries_max = queries_max;
-  for (std::size_t i = 0; i < workers; ++i) {
+    : system_(system), desk_(std::make_shared<desk>(workers, queries_max)) {
+  for (std::size_t i = 0; i < workers + 1; ++i) {
     desk_->workers.push_back({actors::spawn_blocking(system_, make_worker, desk_)});
   }
 }
@@ -143,17 +192,12 @@ void query_pool::answer(std::shared_ptr<const processor> p, actors::waiting_quer
     lock.unlock();
     return done.fail(error_code::shutting_down, "the node is stopping");
   }
-  if (desk_->waiting.size() >= desk_->queries_max) {
-    lock.unlock();
-    return done.fail(error_code::overloaded,
-                     "more than " + std::to_string(desk_->queries_max) + " queries are waiting");
-  }
-  desk_->waiting.push_back({std::move(p), std::move(query), std::move(data)});
-  *desk_->length = desk_->waiting.size();
-  auto& workers = desk_->workers;
-  const auto idle =
-      std::find_if(workers.begin(), workers.end(), [](const worker& w) { return !w.at_work; });
-  if (idle != workers.end()) desk_->wake(*idle);
+  const auto rejected = desk_->add({std::move(p), std::move(query), std::move(data)});
+  lock.unlock();
+  if (!rejected) return;
+  rejected->query.done->fail(error_code::overloaded,
+                             std::to_string(desk_->queries_max) +
+                                 " queries are waiting, and no group has more than this one");
 }
 
 std::optional<query_worker_actor> query_pool::replace(const caf::actor_addr& ended) {
@@ -161,7 +205,7 @@ std::optional<query_worker_actor> query_pool::replace(const caf::actor_addr& end
   for (auto& w : desk_->workers) {
     if (w.actor.address() != ended) continue;
     w = {actors::spawn_blocking(system_, make_worker, desk_)};
-    desk_->wake(w);
+    desk_->wake_one();
     return w.actor;
   }
   return std::nullopt;
@@ -184,7 +228,8 @@ void query_pool::stop() {
     std::lock_guard lock(desk_->guard);
     for (const auto& w : desk_->workers) actors::stop(w.actor);
     desk_->workers.clear();
-    left.swap(desk_->waiting);
+    left = desk_->turns.clear();
+    desk_->counted = {};
     *desk_->length = 0;
   }
   for (auto& q : left) {

@@ -1,11 +1,13 @@
 // query_pool: a few threads for queries that may visit many keys, so that they hold up neither
-// apply nor the scheduler. Each worker is a detached actor.
+// apply nor the scheduler. Each worker is a detached actor. Groups take turns on them, and there is
+// one more worker than any group can use (query_turns.hpp).
 //
-//   accepts  answer_next  answers the query that waits longest, then asks itself for the next
+//   accepts  answer_next  answers the query whose turn it is, then asks itself for the next
 //   sends    nothing else; answers through the query's promise
 //   blocks   yes, on RocksDB
-//   bound    queries_max waiting in all; beyond it a query is refused as overloaded. One
-//            answer_next on its way to each worker
+//   bound    queries_max waiting in all; beyond it the newest query of the group that has the most
+//            is refused as overloaded. Queries with `after` have the node's limit on waits instead.
+//            One answer_next on its way to each worker
 //   fails    queries wait in one queue and in no mailbox: what waits when a worker ends is answered
 //            by the others and by its successor
 #pragma once

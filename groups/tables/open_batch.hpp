@@ -6,6 +6,8 @@
 //   bound    node_facts.requests_max: proposals are admitted first
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <mutex>
 #include <vector>
@@ -21,9 +23,22 @@ class open_batch {
   /// Closes the batch.
   [[nodiscard]] std::vector<propose_request> take();
 
+  struct portion {
+    std::vector<propose_request> proposals;
+    std::uint64_t cost = 0;  ///< see cost_of()
+    bool is_last = false;    ///< the batch is closed
+  };
+  /// The oldest proposals, up to and including the one that reaches `cost_max`.
+  [[nodiscard]] portion take_up_to(std::uint64_t cost_max);
+  /// The proposals whose deadline is no later than `cutoff`. The batch stays open.
+  [[nodiscard]] std::vector<propose_request> take_due(clock::time_point cutoff);
+
  private:
+  void drop_taken();
+
   std::mutex guard_;
   std::vector<propose_request> proposals_;
+  std::size_t first_ = 0;  ///< the proposals before it have been taken
   bool is_taken_ = false;
 };
 

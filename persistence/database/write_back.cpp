@@ -74,9 +74,11 @@ status write_back::admits(const held_writes& group) {
     if (!failed_.ok()) return failed_;
   }
   if (held_bytes_ < options_.held_bytes_max) return {};
-  // The group that has filled the disk must not block the one that records its removal.
+  // The groups that have caused the stall must not block those that hold little. Such groups may
+  // be many, so they have a limit too, unless one of them may have to record a removal.
   constexpr std::uint64_t little_bytes = 64U << 10U;
-  if (is_out_of_space_ && group.bytes() < little_bytes) return {};
+  const bool has_room = is_out_of_space_ || held_bytes_ < 2 * options_.held_bytes_max;
+  if (has_room && group.bytes() < little_bytes) return {};
   return {status_code::stalled, "writes to the state store are stalled"};
 }
 

@@ -8,8 +8,8 @@
 //          priority it would hold them for as long as the cores are busy
 //   part   a large one is a table of its own, a small one a batch, and a large one, too, while
 //          RocksDB slows writers down. One that discards a prefix is a batch, followed by a flush
-//   bound  held_bytes_max over all groups; beyond it commits are told to wait. From half of it on
-//          there is no pause
+//   bound  held_bytes_max over all groups; beyond it commits are told to wait, but those of groups
+//          that hold little only beyond twice that. From half of it on there is no pause
 //   cache  written logs of up to half as many bytes stay readable (written_logs.hpp)
 //   fails  a failed write is the last one: what is held stays readable, commits say why. Where only
 //          memory, descriptors or room on the disk are short it is made again, a second later

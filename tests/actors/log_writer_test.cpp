@@ -204,7 +204,7 @@ TEST_CASE("while the disk is at a write everybody sees for how long it has been,
   writer_rig r;
   const auto& watch = *r.options.watch;
   std::size_t writes = 0;
-  r.options.synced = [&](actors::clock::duration) {
+  r.options.synced = [&](actors::clock::duration, std::uint64_t) {
     ++writes;
     r.t.spend(300ms);
     CHECK(watch.under_way(r.t.now()) == 300ms);

@@ -1,0 +1,75 @@
+#include "groups/member/group_pace.hpp"
+
+#include <algorithm>
+
+namespace troupe::groups {
+namespace {
+
+using pace_seconds = std::chrono::duration<double>;
+
+/// A group at the limit starts a batch this often, unless that would have fewer commands.
+constexpr pace_seconds paced_batch_interval{0.002};
+constexpr std::uint64_t paced_commands_min = 16;
+constexpr pace_seconds savings_max{0.1};
+/// The limit may rise meanwhile, and requests' deadlines come closer.
+constexpr std::chrono::milliseconds paced_wait_max{50};
+
+}  // namespace
+
+group_pace::group_pace(tenant_pace* pace, raft::group_id tenant, timer ask_after)
+    : pace_(pace),
+      usage_(std::make_shared<tenant_pace::usage>(tenant)),
+      ask_after_(std::move(ask_after)) {}
+
+void group_pace::appended(const raft::entries& entries) {
+  for (const auto& e : entries) {
+    if (is_command(e->type)) unreported_ += cost_of(e->count, e->data.size());
+  }
+}
+
+void group_pace::queried() {
+  unreported_ += cost_of(1, 0) / 4;  // it is neither stored nor replicated
+}
+
+void group_pace::report(time_point now) {
+  const auto cost = std::exchange(unreported_, 0);
+  if (cost > 0 && pace_ != nullptr) pace_->used(usage_, cost, now);
+}
+
+bool group_pace::may_propose(const raft::configuration& members, time_point now) {
+  const auto limit = pace_ == nullptr ? std::nullopt : pace_->limit(members, now);
+  if (!limit) {
+    credit_.reset();
+    return true;
+  }
+  const auto saved_max = *limit * savings_max.count();
+  const auto earned = *limit * pace_seconds(now - std::exchange(credited_at_, now)).count();
+  credit_ = credit_ ? std::min(*credit_ + earned, saved_max) : saved_max;
+  const auto needed = std::max(*limit * paced_batch_interval.count(),
+                               static_cast<double>(cost_of(paced_commands_min, 0)));
+  if (*credit_ >= needed) return true;
+  if (now >= asks_at_) {
+    const auto wait = std::chrono::ceil<std::chrono::microseconds>(
+        std::min<pace_seconds>(pace_seconds((needed - *credit_) / *limit), paced_wait_max));
+    asks_at_ = now + wait;
+    ask_after_(wait);
+  }
+  return false;
+}
+
+std::uint64_t group_pace::allowance() const {
+  return credit_ ? static_cast<std::uint64_t>(std::max(*credit_, 0.0)) : UINT64_MAX;
+}
+
+void group_pace::spend(std::uint64_t cost) {
+  if (credit_) *credit_ -= static_cast<double>(cost);
+}
+
+std::optional<group_pace::time_point> group_pace::take_cutoff(time_point now) {
+  if (now >= asks_at_ || now < cuts_off_at_) return std::nullopt;
+  cuts_off_at_ = now + paced_wait_max;
+  // The next call may come two waits from now, and the reply takes time too.
+  return now + (3 * paced_wait_max);
+}
+
+}  // namespace troupe::groups
