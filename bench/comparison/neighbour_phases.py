@@ -49,7 +49,7 @@ def writes(in_flight: int, value_bytes: int, keys: int,
         if quota:
             cluster.create([group])
             cluster.lead(group, NOISY_NODE)
-            cluster.ask("PATCH", f"{group}/quota", quota)
+            cluster.ask("POST", f"{group}/quota", quota)
         return [["writes", group, in_flight, value_bytes, keys]]
     return floods
 
