@@ -2,7 +2,8 @@
 // measured it, and for how long writes have been in progress. Cheap to read from any replica.
 // Independent of the writers.
 //
-//   low     a warning is logged, and logs are kept short, long before anything stops
+//   low     a warning is logged, logs are kept short, and groups that grow much are stopped
+//           (growth_rules.hpp)
 //   short   leaders reject commands that do not free space. Terms, votes and membership changes
 //           are still written, and reads, which need no space, are still served
 //   spent   half of the reserve is used up, or a write has failed for lack of space: followers
@@ -15,6 +16,7 @@
 #include <cstdint>
 #include <memory>
 
+#include "actors/growth_table.hpp"
 #include "actors/published.hpp"
 #include "actors/result.hpp"
 #include "actors/write_watch.hpp"
@@ -78,8 +80,15 @@ class disk_room {
   /// How large the logs of all groups may be for the disk's sake.
   [[nodiscard]] std::uint64_t log_bytes_max() const {
     if (!is_low() || !can_delete()) return UINT64_MAX;
-    return is_short() ? 0 : reserve_of(space()) / 2;
+    // Logs must not use up the space that stopping a group has left for the others.
+    const auto now = space();
+    const auto reserve = reserve_of(now);
+    return is_short() || now.free_bytes < reserve
+               ? 0
+               : std::min(reserve / 2, (now.free_bytes - reserve) / 4);
   }
+
+  growth_table growth;
 
   // ---- writes in progress -----------------------------------------------------------------------
   write_watch state_write;

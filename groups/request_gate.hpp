@@ -5,6 +5,7 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -39,14 +40,24 @@ class request_gate {
     return false;
   }
 
+  /// Whether the query may wait for long, as a watch does. It then gets a place in the node's
+  /// wait_table, and goes to hold_wait() instead.
+  [[nodiscard]] virtual bool is_wait(std::string_view /*query*/) const { return false; }
+  /// Serves such a query. Returns a function that ends the wait early, which may be empty.
+  virtual std::function<void()> hold_wait(const raft::bytes& /*request*/,
+                                          const query_options& /*options*/,
+                                          const completion& /*done*/) {
+    return {};
+  }
+  /// The replica no longer knows a leader, so it may miss what its waits are waiting for.
+  virtual void leader_lost() {}
+
   /// The leader is about to append these commands. After an error it appends only those that need
   /// no stamp; after no_leader the others wait as they do during an election.
   [[nodiscard]] virtual error stamp(std::vector<raft::bytes>& commands) = 0;
   [[nodiscard]] virtual bool needs_stamp(std::string_view /*command*/) const { return true; }
-  /// True if the command should pass a full disk, because it deletes data or is needed for that.
-  [[nodiscard]] virtual bool frees_space(std::string_view /*command*/) const { return false; }
-  /// Whether it may erase what such a command has only marked. It may also write, so it gets half
-  /// of the reserve.
+  /// Whether the command may erase what an earlier one has only marked as deleted. Unlike with
+  /// processor::frees_space(), it may also write, so it gets half of the disk's reserve.
   [[nodiscard]] virtual bool finishes_deletion(std::string_view /*command*/) const { return false; }
   /// If true, the commands of sessions bypass the gate. Otherwise they are rejected.
   [[nodiscard]] virtual bool allows_sessions() const { return false; }
@@ -81,7 +92,7 @@ class request_gate {
 
   /// The replica has loaded or applied the group's feature level.
   virtual void agreed(const codec::agreement& on) = 0;
-  /// The replica has started, or its members have changed.
+  /// The replica has started, or its members have changed. The voters are those whose clocks count.
   virtual void configured(const raft::configuration& members) = 0;
   /// True if the state has only what the group writes by itself, which a restore may discard.
   [[nodiscard]] virtual bool is_unused() const = 0;

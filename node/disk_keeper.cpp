@@ -62,9 +62,10 @@ class deletion_compactor {
     constexpr std::chrono::minutes cleanup_time{10};
     constexpr int pause_per_compaction = 5;
     const auto& room = *node.room;
-    if (room.is_short()) until_ = now + cleanup_time;
+    const bool is_pressed = room.is_short() || !room.growth.stopped().empty();
+    if (is_pressed) until_ = now + cleanup_time;
     // The store remembers what is deleted meanwhile.
-    if (!room.can_delete() || (now < next_at_ && !room.is_short())) return;
+    if (!room.can_delete() || (now < next_at_ && !is_pressed)) return;
     const auto began = clock::now();  // `now` may be virtual
     node.states->reclaim(room.is_low() && now < until_);
     next_at_ = now + (clock::now() - began) * pause_per_compaction;
@@ -85,12 +86,16 @@ std::string_view disk_fault(const actors::disk_room& room, clock::time_point now
   return hangs || room.is_failing(now) ? health::disk_failing_reason : std::string_view{};
 }
 
-void disk_keeper::start(caf::actor_system& system, node_parts node, prober probe) {
+void disk_keeper::start(caf::actor_system& system, node_parts node, prober probe,
+                        growth_watch growth) {
+  node.room->growth.on_stop([mail = waiting_] { mail.post([](waiters&) {}); });
   compactor_.start(system, [node, deletions = deletion_compactor()](auto now) mutable {
     deletions.run(node, now);
     return now + keeper_interval;
   });
-  loop_.start(system, [this, node = std::move(node), probe = std::move(probe)](auto now) {
+  loop_.start(system, [this, node = std::move(node), probe = std::move(probe),
+                       growth = std::move(growth)](auto now) mutable {
+    growth.run(now);
     auto& room = *node.room;
     const auto is_faulty = [&room] { return room.last_probe != persistence::status_code::ok; };
     const auto waiting = waiting_.take();

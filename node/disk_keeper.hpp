@@ -1,6 +1,6 @@
 // disk_keeper: probes whether the data directory takes writes, so that an idle node knows it too,
-// and frees the space of deleted data. Its results are in the node's disk_room. Independent of
-// what follows from them. Thread-safe.
+// frees the space of deleted data, and runs the growth_watch. Its results are in the node's
+// disk_room. Independent of what follows from them. Thread-safe.
 //
 //   blocks   yes, on the disk: its loops are detached
 //   bound    64 callers wait for a probe; further ones are not called
@@ -12,6 +12,7 @@
 
 #include "actors/loop_actor.hpp"
 #include "groups/tables/node_parts.hpp"
+#include "node/growth_watch.hpp"
 
 namespace troupe::groups {
 
@@ -22,7 +23,7 @@ class disk_keeper {
  public:
   using prober = std::function<persistence::status()>;
 
-  void start(caf::actor_system& system, node_parts node, prober probe);
+  void start(caf::actor_system& system, node_parts node, prober probe, growth_watch growth);
   void stop() {
     loop_.stop_and_wait();
     compactor_.stop_and_wait();

@@ -16,6 +16,7 @@
 #include "codec/release.hpp"
 #include "groups/requests/ask_all.hpp"
 #include "node/node_internals.hpp"
+#include "node/status_report.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -71,18 +72,8 @@ void note_groups_in_transit(const node::internals& inside, const node_status& st
 /// The rules take a kind's replica that a node does not report for one that is about to start. So
 /// the node must report each one that is not.
 void note_failed_starts(const node::internals& inside, health::node_report& report) {
-  auto failed = inside.replicas->failed_starts();
-  if (const auto why = inside.replicas->delay(); !why.empty()) {
-    for (const auto directory = inside.cluster->snapshot();
-         const auto& [id, group] : directory->groups) {
-      const auto kind = inside.apps->find(group.app);
-      if (kind && kind->is_kind() && group.desired.contains(report.id)) {
-        failed.push_back({group.name, group.app, why});
-      }
-    }
-  }
-  for (const auto& [group, kind, why] : failed) {
-    if (report.replicas.contains(group) || inside.groups->find(group)) continue;
+  for (const auto& [group, kind, why] : replicas_not_started(inside)) {
+    if (report.replicas.contains(group)) continue;
     report.replicas[group] = {.app = kind,
                               .is_available = false,
                               .problems = {{std::string(health::start_problem), why}}};
@@ -113,6 +104,9 @@ health::node_report own_report(const node::internals& inside, const own_state& o
   if (const auto disk = inside.room->space(); disk.all_bytes != UINT64_MAX) {
     report.machine.disk_bytes = disk.all_bytes;
     report.machine.disk_free_bytes = disk.free_bytes;
+  }
+  for (const auto& [id, bytes] : inside.room->growth.stopped()) {
+    if (const auto entry = inside.groups->find(id)) report.stopped_growth[entry->name()] = bytes;
   }
   return report;
 }

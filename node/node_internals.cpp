@@ -32,6 +32,7 @@
 #include "groups/replicas/content_checker.hpp"
 #include "groups/replicas/replica_watch.hpp"
 #include "groups/tables/batch_limiter.hpp"
+#include "groups/tables/pace_exchange.hpp"
 #include "groups/time/node_clock.hpp"
 #include "node/cluster_actors.hpp"
 #include "persistence/wording.hpp"
@@ -49,6 +50,10 @@ constexpr std::size_t places_per_thread = 32;
 constexpr std::size_t simulated_places = 2;
 
 constexpr int exit_broken_promise = 4;
+
+actors::thread_shares simulated_load() {
+  return {.running = 1, .waiting = 0};
+}
 
 /// Of a stand-in replica, which supports no version and so is never given a command.
 class absent_processor : public processor {
@@ -157,6 +162,9 @@ std::optional<start_failure> node::internals::start() {
   }
   system_ = std::make_unique<caf::actor_system>(config_);
   backend->start_timer(*system_);
+  pace = groups::share_pace(*others, *this,
+                            simulator_ != nullptr ? simulated_load : actors::thread_load_parts,
+                            [system = system_.get()] { return system->clock().now(); });
   queries = std::make_shared<groups::query_pool>(*system_, options.query_threads, queries_max);
   figures->queues->add("scanning_queries", queries_max, queries->waiting());
   groups::serve_reports(*others, *this, *system_, options.data_directory);

@@ -80,12 +80,14 @@ std::optional<start_failure> node::internals::open_stores() {
 }
 
 void node::internals::start_disk_keeper() {
-  disk.start(system(), *this, [this] {
+  const auto probe = [this] {
     if (simulator_ != nullptr) return simulator_->probe_disk();
     // Either may be a link to another disk.
     const auto of_log = persistence::probe_write(directory_->log_path());
     return of_log.ok() ? persistence::probe_write(directory_->state_path()) : of_log;
-  });
+  };
+  auto growth_path = simulator_ == nullptr ? directory_->growth_path() : std::string{};
+  disk.start(system(), *this, probe, {system(), *this, others, std::move(growth_path)});
 }
 
 std::optional<start_failure> node::internals::look_for_copy() {

@@ -49,6 +49,7 @@ class data_directory {
   /// For snapshots on their way; emptied at each start.
   [[nodiscard]] std::string snapshots_path() const { return path_ + "/snapshots"; }
   /// Where the roster of other nodes is kept; see groups/peers/peer_table.hpp.
+  [[nodiscard]] std::string growth_path() const { return path_ + "/growth"; }
   [[nodiscard]] std::string roster_path() const { return path_ + "/roster"; }
   /// Where the lineage is kept that the node is known by; see groups/peers/peer_table.hpp.
   [[nodiscard]] std::string lineage_path() const { return path_ + "/lineage"; }

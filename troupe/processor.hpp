@@ -169,6 +169,18 @@ class processor {
     return false;
   }
 
+  /// Return true if this command only deletes data. It is then accepted although the disk or the
+  /// group's quota is full. A timed processor's expire() always is.
+  ///
+  /// Decide from the bytes alone. It runs before the command is in the log, on any node's I/O
+  /// threads, so the node stalls if it sleeps or hangs. It may overlap all other calls, also for a
+  /// processor in an actor. An exception counts as false. If a group grows by such commands, a
+  /// filling disk stops them too.
+  [[nodiscard]] virtual bool frees_space(std::string_view command) const {
+    static_cast<void>(command);
+    return false;
+  }
+
   /// Return true if apply() or query() may block, for example on another service. The processor
   /// then gets its own thread. Otherwise, blocking delays other processors by a few milliseconds.
   [[nodiscard]] virtual bool may_block() const { return false; }

@@ -97,6 +97,13 @@ error begin(intake_state& state, const received_part& arrived) {
   if (manifest->group != arrived.group) return refuse("snapshot: belongs to another group");
   forget(state, arrived.group);
   remove_unneeded(state);
+  std::uint64_t bytes = 0;
+  for (const auto& file : manifest->files) bytes += file.bytes;
+  if (state.options.has_space && !state.options.has_space(arrived.group, bytes)) {
+    return {error_code::storage_failed,
+            "snapshot: its " + std::to_string(bytes >> 20U) + " MiB would fill the disk",
+            {}};
+  }
   auto directory = state.options.directory + "/" + to_string(arrived.group) + "-" +
                    std::to_string(arrived.part.transfer);
   auto point = manifest->point;

@@ -10,6 +10,7 @@
 //            minutes without a part
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <string>
 
@@ -21,6 +22,8 @@ struct snapshot_intake_options {
   std::string directory;  ///< where files are put together
   /// Gives the announcement to the member; its source names the directory of the snapshot.
   std::function<void(raft::group_id, raft::message)> deliver;
+  /// Whether the disk has space for a snapshot of this size. Empty: it always has.
+  std::function<bool(raft::group_id, std::uint64_t bytes)> has_space{};
 };
 
 snapshot_intake_actor spawn_snapshot_intake(caf::actor_system& system,

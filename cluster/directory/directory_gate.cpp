@@ -37,8 +37,6 @@ class directory_gate final : public request_gate {
     }
     return {};
   }
-  /// Its entries are few and small, and they remove apps and move replicas off a node.
-  [[nodiscard]] bool frees_space(std::string_view /*command*/) const override { return true; }
   void agreed(const codec::agreement& /*on*/) override {}
   void configured(const raft::configuration& /*members*/) override {}
   [[nodiscard]] bool is_unused() const override { return true; }

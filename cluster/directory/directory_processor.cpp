@@ -59,6 +59,7 @@ std::optional<codec::feature> feature_needed_by(const placement::command& asked)
   if (std::holds_alternative<placement::take_over>(asked)) return codec::feature::assigned_roles;
   if (std::holds_alternative<placement::hold_groups>(asked)) return codec::feature::group_holds;
   if (std::holds_alternative<placement::place_kind>(asked)) return codec::feature::kind_layouts;
+  if (std::holds_alternative<placement::set_quota>(asked)) return codec::feature::quotas;
   if (const auto* move = std::get_if<placement::move_group>(&asked); move && move->is_small) {
     return codec::feature::small_moves;
   }
@@ -98,6 +99,9 @@ class directory_processor final : public processor {
   [[nodiscard]] std::string group() const override {
     return std::string(codec::directory_group_name);
   }
+
+  /// Its entries are few and small, and they remove apps and move replicas off a node.
+  [[nodiscard]] bool frees_space(std::string_view /*command*/) const override { return true; }
 
   reply apply(const command& entry, state_batch& batch) override {
     // An entry comes again if its batch failed.

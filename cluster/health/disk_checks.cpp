@@ -1,5 +1,8 @@
-// Nodes that cannot write, and the apps and kinds that cannot serve because of them.
+// Nodes that cannot write, the apps and kinds that cannot serve because of them, and the groups
+// that are stopped so that it does not come to that.
 #include <algorithm>
+#include <functional>
+#include <ranges>
 
 #include "cluster/health/checks.hpp"
 #include "raft/rescue.hpp"
@@ -61,6 +64,56 @@ void check_node_disk(const cluster_picture& cluster, const node_report& node, fi
                  remedy_for_full_disk(cluster), node.id});
 }
 
+struct stopped_group {
+  std::string name;
+  std::string app;
+  std::uint64_t grown_bytes = 0;
+  node_set nodes{};
+};
+
+/// The largest growth first.
+std::vector<stopped_group> groups_stopped_for_growth(const cluster_picture& cluster) {
+  std::map<std::string, stopped_group> by_name;
+  for (const auto* node : cluster.nodes()) {
+    for (const auto& [name, bytes] : node->stopped_growth) {
+      const auto* replica = lookup(node->replicas, name);
+      if (replica == nullptr || !replica->peers.is_voter(node->id)) continue;
+      auto& known = by_name.try_emplace(name, stopped_group{name, replica->app}).first->second;
+      known.grown_bytes = std::max(known.grown_bytes, bytes);
+      known.nodes.insert(node->id);
+    }
+  }
+  std::vector<stopped_group> stopped;
+  stopped.reserve(by_name.size());
+  for (auto& [name, group] : by_name) stopped.push_back(std::move(group));
+  std::ranges::stable_sort(stopped, std::greater{}, &stopped_group::grown_bytes);
+  return stopped;
+}
+
+void check_growth(const cluster_picture& cluster, findings& out) {
+  const auto stopped = groups_stopped_for_growth(cluster);
+  if (stopped.empty()) return;
+  const auto& first = stopped.front();
+  finding found{kind_named("group_growth"),
+                "group " + first.name + " has grown by " +
+                    std::to_string(first.grown_bytes >> 20U) +
+                    " MiB and rejects writes, to leave the rest of the disk of " +
+                    node_names(first.nodes) + " to the other groups",
+                remedy_for_full_disk(cluster),
+                *first.nodes.begin(),
+                first.name,
+                first.app};
+  if (stopped.size() > 1) {
+    found.evidence += "; also stopped: " + stopped[1].name;
+    if (stopped.size() > 2)
+      found.evidence += " and " + std::to_string(stopped.size() - 2) + " more";
+    for (const auto& group : stopped | std::views::take(listed_groups_max)) {
+      found.groups.push_back(group.name);
+    }
+  }
+  out.push_back(std::move(found));
+}
+
 /// One finding per app or kind that has a group without a majority of voters with free space.
 void check_apps_space(const cluster_picture& cluster, findings& out) {
   std::vector<node_id> full;
@@ -108,6 +161,7 @@ void check_apps_space(const cluster_picture& cluster, findings& out) {
 void check_disks(const cluster_picture& cluster, findings& out) {
   for (const auto* node : cluster.nodes()) check_node_disk(cluster, *node, out);
   check_apps_space(cluster, out);
+  check_growth(cluster, out);
 }
 
 }  // namespace troupe::health

@@ -199,6 +199,8 @@ struct node_report {
   std::map<std::string, app_report> apps{};           ///< that its program adds
   machine_report machine{};
   std::map<std::string, workers_report> workers{};  ///< by app
+  /// The groups that it has stopped to save its disk for the others, and how much each has grown.
+  std::map<std::string, std::uint64_t> stopped_growth{};
 };
 
 // ---- the directory -----------------------------------------------------------------------------

@@ -167,6 +167,8 @@ void fields(auto& f, codec::is<node_report> auto& m) {
   for (auto& [name, app] : m.apps) {
     for (auto& [group, shard] : app.shards) f("are_dead_letters_full", shard.are_dead_letters_full);
   }
+  if (!codec::supports(level, codec::feature::growth_stops)) return;
+  f("stopped_growth", m.stopped_growth, map_of());
 }
 
 std::string encode_report(const node_report& report) {

@@ -398,6 +398,22 @@ reply shard::query(std::string_view request, const state_view& view) const {
   return run_query(scope, *current->active, *sent);
 }
 
+bool shard::frees_space(std::string_view request) const {
+  const auto what = operation_of(request);
+  if (what == operation::cancel_effect) return true;
+  // Other commands can be large, and need no decoding.
+  if (what != operation::control && what != operation::resolve && what != operation::resolve_all) {
+    return false;
+  }
+  const auto sent = decode_command(request);
+  if (!sent) return false;
+  if (const auto* one = std::get_if<resolve_command>(&sent->command)) return !one->retry;
+  if (const auto* all = std::get_if<resolve_all_command>(&sent->command)) return !all->retry;
+  const auto action = std::get<control_command>(sent->command).action;
+  return action != actor_action::resume && action != actor_action::resume_type &&
+         action != actor_action::retry_run && action != actor_action::retry_steps_now;
+}
+
 bool shard::query_may_scan(std::string_view request) const {
   const auto what = operation_of(request);
   if (what == operation::read_turns) {

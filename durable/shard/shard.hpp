@@ -39,6 +39,7 @@ class shard : public processor {
   reply apply(const command& entry, state_batch& batch) override;
   [[nodiscard]] reply query(std::string_view request, const state_view& view) const override;
   [[nodiscard]] bool query_may_scan(std::string_view request) const override;
+  [[nodiscard]] bool frees_space(std::string_view request) const override;
   void loaded(const state_view& view) override;
   void committed() override;
 

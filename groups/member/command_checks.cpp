@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "codec/session_codec.hpp"
+#include "codec/time_stamp.hpp"
 #include "groups/member/command_pause.hpp"
 #include "persistence/database/cluster_records.hpp"
 #include "raft/bundle.hpp"
@@ -12,21 +13,107 @@
 namespace troupe::groups {
 namespace {
 
-/// Only a gate knows which commands delete data.
-bool may_use_reserve(const replica_parts& replica, const raft::bytes& command, bool in_session,
-                     bool is_leader) {
-  const auto& gate = replica.spec.gate;
-  const auto& room = *replica.node.room;
-  if (!gate || !room.can_delete()) return false;
-  if (in_session) {
-    const auto inner = codec::decode_session(command);
-    return inner && gate->frees_space(inner->command.view());
+using actors::growth_verdict;
+
+enum class space_use : std::uint8_t {
+  grows,
+  finishes_deletion,  ///< it deletes, but may also write
+  frees,
+};
+
+space_use use_of(const replica_parts& replica, const raft::bytes& command, raft::entry_type type) {
+  if (type == raft::entry_type::timed) {
+    const auto stamped = codec::decode_stamped(command);
+    if (!stamped) return space_use::grows;
+    if (stamped->kind == codec::stamped_kind::expiry) return space_use::finishes_deletion;
+    const bool in_session = stamped->kind == codec::stamped_kind::session_command;
+    return use_of(replica, stamped->command,
+                  in_session ? raft::entry_type::session : raft::entry_type::data);
   }
-  // Leaders stop first, or a deletion would wait behind an entry that no follower takes.
+  if (type == raft::entry_type::session) {
+    const auto inner = codec::decode_session(command);
+    if (!inner) return space_use::grows;
+    if (inner->header.client == 0) return space_use::finishes_deletion;
+    return replica.data->frees_space(inner->command.view()) ? space_use::frees : space_use::grows;
+  }
+  if (replica.data->frees_space(command.view())) return space_use::frees;
+  const auto& gate = replica.spec.gate;
+  return gate && gate->finishes_deletion(command.view()) ? space_use::finishes_deletion
+                                                         : space_use::grows;
+}
+
+space_use use_of(const replica_parts& replica, const propose_request& r) {
+  return use_of(replica, r.command,
+                r.in_session ? raft::entry_type::session : raft::entry_type::data);
+}
+
+/// The disk as one batch or message finds it. A leader fails commands from the verdict `stopped`
+/// on, and a follower from `dropped`.
+class space_check {
+ public:
+  space_check(const replica_parts& replica, growth_verdict fails_from)
+      : replica_(replica),
+        room_(*replica.node.room),
+        space_(room_.space()),
+        fails_from_(fails_from) {
+    if (is_watched()) growth_ = room_.growth.of(replica.spec.id, now());
+  }
+
+  [[nodiscard]] clock::time_point now() const { return replica_.host.system->clock().now(); }
+  [[nodiscard]] bool is_watched() const { return actors::is_growth_watched(space_); }
+
+  /// Whether the group has grown too much for another command that is no deletion.
+  [[nodiscard]] bool stops(std::uint64_t bytes) {
+    if (!is_watched()) return false;
+    const auto verdict = actors::judge_growth(space_, growth_, taken_bytes_ + bytes);
+    if (verdict != growth_verdict::goes_on && !std::exchange(growth_.is_stopped, true)) {
+      room_.growth.stop(replica_.spec.id, now());
+    }
+    return growth_.is_stopped && std::max(verdict, growth_verdict::stopped) >= fails_from_;
+  }
+
+  /// Whether a command passes a stop or a full disk.
+  [[nodiscard]] bool excuses(space_use use, std::uint64_t bytes) {
+    if (use == space_use::grows || !room_.can_delete()) return false;
+    if (use == space_use::finishes_deletion) {
+      const auto reserve = actors::disk_room::reserve_of(space_);
+      return space_.free_bytes >= reserve / (fails_from_ == growth_verdict::stopped ? 2 : 4);
+    }
+    if (replica_.spec.gate) return true;  // the processor is Troupe's own
+    if (actors::judge_deletion(space_, growth_, taken_bytes_ + bytes) >= fails_from_) return false;
+    room_.growth.excuse(replica_.spec.id, bytes);
+    if (growth_.is_stopped) growth_.excused_bytes += bytes;
+    return true;
+  }
+
+  void take(std::uint64_t bytes) { taken_bytes_ += bytes; }
+
+ private:
+  const replica_parts& replica_;
+  actors::disk_room& room_;
+  persistence::free_space space_;
+  growth_verdict fails_from_;
+  actors::group_growth growth_;
+  std::uint64_t taken_bytes_ = 0;
+};
+
+/// A learner only drops the entries, because the group does not depend on it.
+raft::node_id voter_that_stops(const replica_parts& replica) {
+  const auto& growth = replica.node.room->growth;
+  if (!growth.has_peer_stops()) return {};
+  const auto now = replica.host.system->clock().now();
+  for (const auto peer : growth.peers_stopping(replica.spec.id, now)) {
+    if (replica.core->peers().is_voter(peer)) return peer;
+  }
+  return {};
+}
+
+void count_growth(const replica_parts& replica, std::uint64_t log_bytes, std::uint64_t state_bytes,
+                  clock::time_point now) {
+  auto& room = *replica.node.room;
   const auto space = room.space();
-  const auto kept_bytes = actors::disk_room::reserve_of(space) / (is_leader ? 2 : 4);
-  return gate->frees_space(command.view()) ||
-         (space.free_bytes >= kept_bytes && gate->finishes_deletion(command.view()));
+  if (!actors::is_growth_watched(space) || log_bytes + state_bytes == 0) return;
+  room.growth.count(replica.spec.id, log_bytes, state_bytes, space, now);
 }
 
 /// Empties the batch. Returns the requests that have time to wait.
@@ -49,34 +136,71 @@ std::vector<propose_request> await_opening(const replica_parts& replica,
 
 }  // namespace
 
+bool frees_space(const replica_parts& replica, const propose_request& r) {
+  return use_of(replica, r) != space_use::grows;
+}
+
 void reject_if_disk_is_full(const replica_parts& replica, std::vector<propose_request>& proposals) {
-  if (!replica.node.room->is_short() || !replica.leads()) return;
+  if (proposals.empty() || !replica.leads()) return;
+  const bool is_short = replica.node.room->is_short();
+  const auto peer = voter_that_stops(replica);
+  space_check disk(replica, growth_verdict::stopped);
+  if (!is_short && peer.is_none() && !disk.is_watched()) return;
+  const auto self = replica.facts().self;
   for (auto& r : std::exchange(proposals, {})) {
-    if (may_use_reserve(replica, r.command, r.in_session, true)) {
+    const auto bytes = r.command.size();
+    const auto full = is_short || disk.stops(bytes) ? self : peer;
+    if (full.is_none() || disk.excuses(use_of(replica, r), bytes)) {
+      disk.take(bytes);
       proposals.push_back(std::move(r));
       continue;
     }
-    r.done->fail(error_code::disk_full, "group '" + replica.spec.name +
-                                            "' rejects writes: the disk of node " +
-                                            to_string(replica.facts().self) + " is full");
+    r.done->fail(error_code::disk_full,
+                 "group '" + replica.spec.name + "' rejects writes: the disk of node " +
+                     to_string(full) +
+                     (is_short ? " is full"
+                               : " is nearly full, and this group is among those that grow most; "
+                                 "delete some of its data, or enlarge the disk"));
   }
 }
 
+bool has_space_to_expire(const replica_parts& replica) {
+  return !replica.node.room->is_short() ||
+         space_check(replica, growth_verdict::stopped).excuses(space_use::finishes_deletion, 0);
+}
+
 bool lacks_space_for(const replica_parts& replica, const raft::message& message) {
-  if (!replica.node.room->is_spent()) return false;
   const auto* append = std::get_if<raft::append_request>(&message.body);
-  return append != nullptr && std::ranges::any_of(append->entries, [&](const auto& e) {
-           const bool in_session = e->type == raft::entry_type::session;
-           return is_command(e->type) && raft::any_command(*e, [&](std::string_view command) {
-                    return !may_use_reserve(replica, e->data.part(command), in_session, false);
-                  });
-         });
+  if (append == nullptr || append->entries.empty()) return false;
+  const bool is_spent = replica.node.room->is_spent();
+  space_check disk(replica, growth_verdict::dropped);
+  if (!is_spent && !disk.is_watched()) return false;
+  std::uint64_t bytes = 0;
+  for (const auto& e : append->entries) bytes += e->size_bytes();
+  const auto needs_space = [&](const raft::entry_ptr& e) {
+    return is_command(e->type) && raft::any_command(*e, [&](std::string_view command) {
+             return !disk.excuses(use_of(replica, e->data.part(command), e->type), command.size());
+           });
+  };
+  if ((is_spent || disk.stops(bytes)) && std::ranges::any_of(append->entries, needs_space)) {
+    return true;
+  }
+  count_growth(replica, bytes, 0, disk.now());
+  return false;
+}
+
+void count_appended(const replica_parts& replica, std::uint64_t bytes, clock::time_point now) {
+  if (replica.leads()) count_growth(replica, bytes, 0, now);
+}
+
+void count_applied(const replica_parts& replica, clock::time_point now) {
+  count_growth(replica, 0, replica.data->take_put_bytes(), now);
 }
 
 void start_gate(const replica_parts& replica) {
   const auto& gate = replica.spec.gate;
   if (!gate) return;
-  gate->configured(replica.core->peers());
+  gate->configured(raft::make_configuration(replica.clock_voters(replica.core->peers())));
   if (auto prefix = gate->cluster_key_prefix(); !prefix.empty()) {
     persistence::declare_cluster_keys(replica.spec.id, std::move(prefix));
   }

@@ -3,6 +3,7 @@
 // with enough space, none of these functions has any effect. Independent of what commands mean.
 #pragma once
 
+#include <cstdint>
 #include <vector>
 
 #include "actors/fsm_caller.hpp"
@@ -11,13 +12,22 @@
 namespace troupe::groups {
 
 // A node keeps some disk space in reserve (actors/disk_room.hpp). Only commands that delete data
-// may use it, or a full disk could never be emptied.
+// may use it, or a full disk could never be emptied. Before the disk gets there, the groups that
+// grow most are stopped in the same way (actors/growth_rules.hpp).
 
-/// On a leader that is short of space: fails and removes the proposals that may not use the
-/// reserve.
+/// Whether the command only deletes data, or opens the session for one that may. It calls the
+/// processor, so ask only about a command that would otherwise be rejected.
+[[nodiscard]] bool frees_space(const replica_parts& replica, const propose_request& r);
+/// On a leader: fails and removes the proposals for which it or another voter has no space.
 void reject_if_disk_is_full(const replica_parts& replica, std::vector<propose_request>& proposals);
-/// Whether `message` brings a follower commands for which it has no space.
+/// Whether a leader may append an expiry. That may also write, so it gets half of the reserve.
+[[nodiscard]] bool has_space_to_expire(const replica_parts& replica);
+/// Whether `message` brings a follower commands for which it has no space. Otherwise they count
+/// towards the group's growth.
 [[nodiscard]] bool lacks_space_for(const replica_parts& replica, const raft::message& message);
+/// The rest of its growth: what a leader appends, and what any replica puts into its state.
+void count_appended(const replica_parts& replica, std::uint64_t bytes, clock::time_point now);
+void count_applied(const replica_parts& replica, clock::time_point now);
 
 /// Tells the gate that the replica has loaded.
 void start_gate(const replica_parts& replica);

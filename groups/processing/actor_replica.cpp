@@ -51,6 +51,13 @@ void keep_time(const persistence::group_state& data) {
   set_time_use(data, actors::monitored_state::timing::timed);
 }
 
+void set_frees_space(const persistence::group_state& data,
+                     std::function<bool(std::string_view command)> decide) {
+  if (const auto* known = dynamic_cast<const actors::monitored_state*>(&data)) {
+    known->set_frees_space(std::move(decide));
+  }
+}
+
 actor_replica::actor_replica(caf::scheduled_actor& self, std::shared_ptr<hosted_processor> hosted,
                              std::shared_ptr<query_pool> pool, bool reloads)
     : self_(self), hosted_(std::move(hosted)), pool_(std::move(pool)), reloads_(reloads) {}

@@ -12,8 +12,10 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
+#include <string_view>
 
 #include "actors/messages.hpp"
 #include "persistence/group_state.hpp"
@@ -39,6 +41,8 @@ using host_actor = actors::processor_actor::extend<caf::reacts_to<own_reminder>>
 void await_actor_replica(const persistence::group_state& data);
 /// For a processor actor that handles the messages itself; see troupe::processor_protocol.
 void keep_time(const persistence::group_state& data);
+void set_frees_space(const persistence::group_state& data,
+                     std::function<bool(std::string_view command)> decide);
 
 class actor_replica {
  public:

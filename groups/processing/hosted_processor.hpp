@@ -46,6 +46,10 @@ class hosted_processor {
   /// Takes the processor over from its former host. Call load() first.
   hosted_processor(std::shared_ptr<served_processor> served,
                    std::shared_ptr<actors::monitored_state> data);
+  /// Ends the calls of frees_space() first, so that none of them destroys the processor.
+  ~hosted_processor() { data_->set_frees_space({}); }
+  hosted_processor(const hosted_processor&) = delete;
+  hosted_processor& operator=(const hosted_processor&) = delete;
 
   [[nodiscard]] const served_processor& served() const { return *served_; }
   [[nodiscard]] const actors::monitored_state& data() const { return *data_; }

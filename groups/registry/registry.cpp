@@ -16,6 +16,7 @@
 #include "groups/replicas/replica_watch.hpp"
 #include "groups/requests/forwarder.hpp"
 #include "groups/tables/peer_names.hpp"
+#include "groups/tables/tenant_pace.hpp"
 #include "persistence/free_space.hpp"
 
 namespace troupe::groups {
@@ -94,7 +95,10 @@ actors::batch_writer_actor start_log_writer(registry_self self) {
       s.links,
       s.fatal,
       std::move(watch),
-      [figures = s.figures](auto took) { figures->stages.sync.add(took); },
+      [figures = s.figures, pace = s.pace](auto took, auto bytes) {
+        figures->stages.sync.add(took);
+        if (pace) pace->synced(bytes, took);
+      },
       o.raise_level};
   options.space = [path = o.data_path] { return persistence::free_space_at(path); };
   options.room = s.room;
@@ -135,8 +139,12 @@ actors::snapshot_intake_actor start_snapshot_intake(registry_self self) {
     arrived.messages.push_back(std::move(snapshot));
     if (member) actors::send(*member, std::move(arrived));
   };
-  auto intake =
-      actors::spawn_snapshot_intake(self->system(), {o.snapshots_path + "/incoming", deliver});
+  const auto has_space = [room = s.room, states = s.states](raft::group_id group,
+                                                            std::uint64_t bytes) {
+    return actors::has_space_for_snapshot(room->space(), bytes, states->estimated_bytes(group));
+  };
+  auto intake = actors::spawn_snapshot_intake(self->system(),
+                                              {o.snapshots_path + "/incoming", deliver, has_space});
   o.intake->set(intake);
   return intake;
 }

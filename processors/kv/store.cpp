@@ -65,7 +65,7 @@ reply store::apply(const troupe::command& entry, state_batch& batch) {
   return replied;
 }
 
-bool store::only_deletes(std::string_view request) const {
+bool store::frees_space(std::string_view request) const {
   if (!durable::operation_of(request)) return is_erase(request);
   const auto sent = durable::decode_command(request);
   const auto* const call = sent ? std::get_if<durable::call_command>(&sent->command) : nullptr;

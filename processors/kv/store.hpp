@@ -14,7 +14,7 @@ namespace troupe::processors::kv {
 
 class store_write;
 
-class store final : public processor, public never_blocks, public durable::deleting_store {
+class store final : public processor, public never_blocks {
  public:
   /// `listener` outlives this object.
   explicit store(durable::store_listener& listener, durable::shard_limits limits = {})
@@ -25,7 +25,7 @@ class store final : public processor, public never_blocks, public durable::delet
   [[nodiscard]] reply query(std::string_view request, const state_view& view) const override;
   [[nodiscard]] bool query_may_scan(std::string_view request) const override;
   [[nodiscard]] bool followers_may_lag() const override { return plain_.followers_may_lag(); }
-  [[nodiscard]] bool only_deletes(std::string_view request) const override;
+  [[nodiscard]] bool frees_space(std::string_view request) const override;
   void loaded(const state_view& view) override;
   void committed() override;
   void leader_started(raft::term /*term*/) override { listener_.leadership_changed(true); }
