@@ -24,6 +24,9 @@ constexpr std::chrono::milliseconds sweep_interval_max{1000};
 /// But an idle group with a waiting query should cost nothing.
 constexpr std::chrono::milliseconds idle_sweep_interval_max{30'000};
 constexpr std::chrono::milliseconds stall_pause{5};
+/// A failed attempt that restarts the replica counts as this long, so that its pauses soon exceed
+/// an election. Only a leader can skip the entry.
+constexpr clock::duration restart_cost = std::chrono::milliseconds{250};
 /// Enough that the way to the processor costs little for each, few enough that others have a turn.
 constexpr std::size_t job_queries_max = 64;
 
@@ -52,6 +55,7 @@ struct caller_state {
   late_apply late;
   raft::log_index last_late;  ///< queries wait for this entry, because it was left for later
   bool is_leader = false;
+  bool has_leader = false;
   bool wants_next_due = false;    ///< of the batch that is being applied
   bool is_resting = false;        ///< nothing is handed over before the next flush
   raft::log_index one_by_one_to;  ///< it shows which entry cannot be applied
@@ -116,18 +120,32 @@ void expect(self_pointer self, expect_applied& expected) {
   sweep_by(self, first_deadline);
 }
 
+/// For a query with `after`: a response without an index gets one that its state has passed.
+class indexed_promise final : public promise {
+ public:
+  indexed_promise(promise_ptr of, raft::log_index at_least, shared_error lost)
+      : promise(
+            [of, at_least](result r) {
+              if (r && r->index.is_none()) r->index = at_least;
+              of->answer(std::move(r));
+            },
+            std::move(lost)),
+        of_(std::move(of)) {}
+
+  [[nodiscard]] bool is_abandoned() const override { return of_->is_abandoned(); }
+
+ private:
+  const promise_ptr of_;
+};
+
 void ask_processor(caller_state& state, std::vector<waiting_query> queries) {
   // From here on the node must not repeat a lost query, which may be what ended the processor.
   static const auto lost = std::make_shared<const error>(
       error{error_code::no_leader, "the processor exited before it replied to the query", {}});
   for (auto& query : queries) {
     query.done->if_dropped(lost);
-    if (!query.after) continue;
-    auto add_index = [at_least = state.applied, done = query.done](result r) {
-      if (r && r->index.is_none()) r->index = at_least;
-      done->answer(std::move(r));
-    };
-    query.done = std::make_shared<promise>(std::move(add_index), lost);
+    if (query.after)
+      query.done = std::make_shared<indexed_promise>(query.done, state.applied, lost);
   }
   if (state.options.mark_skipped) {
     // So the list stays within twice the queries that are pending.
@@ -225,7 +243,8 @@ void hold(self_pointer self, const apply_done& done) {
        .lacks = lacked(done.status),
        .can_be_given = code != persistence::status_code::no_space,
        .is_skippable = code == persistence::status_code::lacking && is_command(first)},
-      now, now - state.handed_over);
+      now,
+      std::max(now - state.handed_over, done.takes_it_again ? clock::duration{} : restart_cost));
   if (held.attempts == 1) {
     log_error("group {}: cannot apply entry {} yet; retrying: {}", state.options.group,
               to_string(first.index), done.status.message());
@@ -405,6 +424,10 @@ void end_pause(self_pointer self) {
   apply_next(self);
 }
 
+raft::log_index first_index_for(const waiting_query& q) {
+  return q.after ? std::max(*q.after, next(*q.after)) : raft::log_index{};  // it must not overflow
+}
+
 void expire(self_pointer self) {
   auto& state = self->state;
   const auto now = self->clock().now();
@@ -422,15 +445,20 @@ void expire(self_pointer self) {
   auto first_query_deadline = clock::time_point::max();
   std::erase_if(state.queries, [&](const auto& waiting) {
     const auto& query = waiting.second;
+    if (query.done->is_abandoned()) return true;
     if (query.deadline > now) {
       first_query_deadline = std::min(first_query_deadline, query.deadline);
       return false;
     }
-    const bool is_unchanged = query.after && *query.after >= state.applied;
-    query.done->fail(error_code::read_timed_out,
-                     is_unchanged ? "the state is at index " + to_string(state.applied) +
-                                        ", and has not passed " + to_string(*query.after)
-                                  : "the replica did not catch up in time");
+    if (query.after && *query.after >= state.applied && waiting.first == first_index_for(query)) {
+      query.done->fail({error_code::read_timed_out,
+                        "the state is at index " + to_string(state.applied) +
+                            ", and has not passed " + to_string(*query.after),
+                        {},
+                        error_reason::unchanged});
+    } else {
+      query.done->fail(error_code::read_timed_out, "the replica did not catch up in time");
+    }
     return true;
   });
   // The store is stalled, or the processor slow. Local reads go on meanwhile, as on any replica.
@@ -457,13 +485,19 @@ void take_committed(self_pointer self, raft::entries& entries) {
   state.next_sweep.set(self, state.options.ticker, state.late.due());
 }
 
-raft::log_index first_index_for(const waiting_query& q) {
-  return q.after ? std::max(*q.after, next(*q.after)) : raft::log_index{};  // it must not overflow
+/// An idle group sweeps rarely, and the query's memory should be free at once.
+void sweep_when_abandoned(self_pointer self, promise& query) {
+  query.on_abandoned([weak = caf::actor_cast<caf::weak_actor_ptr>(self)] {
+    if (const auto caller = caf::actor_cast<caf::strong_actor_ptr>(weak)) {
+      send(caf::actor_cast<fsm_caller_actor>(caller), serve_queries{});
+    }
+  });
 }
 
 void take_queries(self_pointer self, serve_queries& ready) {
   auto& state = self->state;
   const auto now = self->clock().now();
+  if (ready.queries.empty()) return sweep_by(self, now);
   state.late.queried(now);
   apply_next(self);
   const bool may_serve = may_serve_queries(state);
@@ -474,11 +508,21 @@ void take_queries(self_pointer self, serve_queries& ready) {
       due.push_back(std::move(q));
       continue;
     }
+    if (q.after && needed > state.applied && !state.has_leader) continue;  // see drop_waits()
     q.needs_leader = q.after && !ready.index.is_none();
+    sweep_when_abandoned(self, *q.done);
     sweep_by(self, needed <= state.applied ? now : q.deadline, idle_sweep_interval_max);
     state.queries.emplace(needed, std::move(q));
   }
   ask_processor(state, std::move(due));
+}
+
+/// This replica may be cut off. A query that is dropped is sent again, perhaps to another, and
+/// fails if none has a leader soon.
+void drop_waits(caller_state& state) {
+  std::erase_if(state.queries, [&state](const auto& one) {
+    return one.second.needs_leader || (one.second.after && !state.has_leader);
+  });
 }
 
 fsm_caller_actor::behavior_type make_caller(self_pointer self, fsm_caller_options options) {
@@ -508,8 +552,8 @@ fsm_caller_actor::behavior_type make_caller(self_pointer self, fsm_caller_option
         auto& state = self->state;
         state.elected = l.state.is_leader ? std::optional(l) : std::nullopt;
         if (!l.state.is_leader) send(state.options.processor, l);
-        // This replica may be cut off. A query that is dropped is sent again, perhaps to another.
-        std::erase_if(state.queries, [](const auto& one) { return one.second.needs_leader; });
+        state.has_leader = l.has_leader;
+        drop_waits(state);
         announce_election(state);
         state.is_leader = l.state.is_leader;
         apply_next(self);

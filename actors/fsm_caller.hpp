@@ -4,7 +4,8 @@
 //
 //   accepts  expect_applied   proposals that this node appended
 //            committed        entries to apply, consecutive
-//            serve_queries    queries to pass on once an index is applied
+//            serve_queries    queries to pass on once an index is applied; an empty one says
+//                             that one of them was abandoned
 //            apply_now        the entries that were left for later are applied
 //            leadership       passed on to the processor; an election only once an entry of its
 //                             term is applied
@@ -15,7 +16,7 @@
 //            applied to the member
 //   blocks   no; a processor that is slow or whose store stalls delays only this member
 //   bound    committed: the core's unapplied_bytes_max; proposals and queries: the group's
-//            admission limit, or the node's limit on waiting queries; each has a deadline
+//            admission limit, or the node's wait_table; each has a deadline
 //   fails    a store that fails stops the node through fatal_handler. Where only memory,
 //            descriptors or room on the disk are short, the entries come again, one at a time and
 //            with pauses, until they are applied or skipped; see apply_hold.hpp. A replica that

@@ -243,6 +243,41 @@ TEST_CASE("a suspended replica resumes only when the actor of its own fault is s
   CHECK(gate.skip_with_next_batch(bad) == std::set<std::string>{"t/first", "t/second"});
 }
 
+TEST_CASE("a held command is either halted or committed, but never both") {
+  const auto state = actors::monitored_state::of(std::make_shared<persistence::memory_state>());
+  auto& monitor = state->monitor();
+  monitor.hold({.at = poison, .is_skippable = true}, {}, {});
+  const auto attempt = state->begin();
+  actors::apply_command({{poison.index, poison.term, raft::bytes("a=1")}, raft::entry_type::data},
+                        *attempt, write_words);
+  const bool halts_first = GENERATE(true, false);
+  if (!halts_first) REQUIRE(monitor.begin_commit());
+  monitor.halt_held(poison);
+  CHECK((monitor.state() == codec::replica_state::suspended) == halts_first);
+  CHECK(attempt->commit({poison.index, poison.term, {}}).ok() == !halts_first);
+  CHECK(state->view()->get("a").has_value() == !halts_first);
+}
+
+TEST_CASE("only the command that is held for memory can be halted, and that outlasts a restart") {
+  const auto node = std::make_shared<actors::apply_monitors>();
+  const auto monitor = std::make_shared<actors::apply_monitor>("group", raft::group_id{7});
+  const auto decide_after_start = [&] {
+    raft::entry next;
+    next.index = poison.index;
+    next.term = poison.term;
+    next.type = raft::entry_type::data;
+    const auto stored = std::make_shared<persistence::memory_state>();
+    return actors::apply_gate(actors::monitored_state::open(stored, monitor, node)).decide(next);
+  };
+  monitor->hold({.at = poison, .is_skippable = false}, {}, {});
+  monitor->halt_held(poison);
+  monitor->hold({.at = poison, .is_skippable = true}, {}, {});
+  monitor->halt_held({poison.index, next(poison.term)});
+  CHECK(decide_after_start() == actors::apply_gate::decision::apply);
+  monitor->halt_held(poison);
+  CHECK(decide_after_start() == actors::apply_gate::decision::halt);
+}
+
 TEST_CASE("a difference outlives the process, and lines that cannot be read are ignored") {
   const fault_file file;
   const actors::replica_fault open{codec::replica_state::no_majority, {log_index{9}, {}}};

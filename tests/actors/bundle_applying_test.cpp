@@ -55,8 +55,8 @@ TEST_CASE("bundle: a hold names the one command that cannot be applied") {
   r.commit({make_bundle(1, 1, {"a", "b", "c", "d"})});
   r.t.run();
   r.t.pass(1s);
-  REQUIRE(r.hold->now());
-  CHECK(r.hold->now()->index == raft::log_index{3});
+  REQUIRE(r.held());
+  CHECK(r.held()->at.index == raft::log_index{3});
   r.processor->lacks_for.clear();
   r.t.pass(2s);
   CHECK(*r.heard == answers{"a", "b", "c", "d"});

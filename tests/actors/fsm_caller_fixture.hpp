@@ -3,6 +3,7 @@
 #pragma once
 
 #include "actor_fixture.hpp"
+#include "actors/applying/monitored_state.hpp"
 #include "actors/fsm_caller.hpp"
 #include "persistence/memory_state.hpp"
 
@@ -81,11 +82,10 @@ inline scripted_actor spawn_scripted(test_system& t, std::shared_ptr<scripted_pr
 struct caller_rig {
   explicit caller_rig(std::size_t batch_entries_max = 4096,
                       std::uint64_t batch_bytes_max = 1 << 20) {
-    actors::fsm_caller_options o{member_actor, processor_actor, *t.ticker, data,
+    actors::fsm_caller_options o{member_actor, processor_actor, *t.ticker, monitored,
                                  [this](const std::string& why) { fatal.push_back(why); }};
     o.batch_entries_max = batch_entries_max;
     o.batch_bytes_max = batch_bytes_max;
-    o.hold = hold;
     o.may_apply_late = [this](const auto&) { return may_apply_late; };
     caller = t.keep(actors::spawn_fsm_caller(*t.system, std::move(o)));
   }
@@ -120,9 +120,13 @@ struct caller_rig {
     actors::send(*caller, std::move(q));
   }
 
+  [[nodiscard]] std::optional<actors::held_entry> held() const {
+    return monitored->monitor().held();
+  }
+
   /// The processor here is a stand-in: only configurations are written.
   std::shared_ptr<persistence::memory_state> data = std::make_shared<persistence::memory_state>();
-  std::shared_ptr<actors::apply_hold> hold = std::make_shared<actors::apply_hold>();
+  std::shared_ptr<actors::monitored_state> monitored = actors::monitored_state::of(data);
   std::vector<std::string> fatal;
   bool may_apply_late = false;
   std::shared_ptr<told_member> member = std::make_shared<told_member>();

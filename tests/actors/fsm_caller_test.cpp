@@ -296,19 +296,19 @@ TEST_CASE("what memory is short for comes again with pauses, one by one, and not
   r.processor->lacks_for = "c3";
   r.commit(1, 1, 4);
   r.t.run();
-  REQUIRE(r.hold->now());
-  CHECK(r.hold->now()->index == raft::log_index{1});  // the batch that failed begins there
+  REQUIRE(r.held());
+  CHECK(r.held()->at.index == raft::log_index{1});  // the batch that failed begins there
   r.t.pass(11s);
   CHECK(*r.heard == answers{"c1", "c2", "outcome_unknown", "outcome_unknown"});
-  REQUIRE(r.hold->now());
-  CHECK(r.hold->now()->index == raft::log_index{3});
-  CHECK(r.hold->now()->lacks == "memory or open files");
+  REQUIRE(r.held());
+  CHECK(r.held()->at.index == raft::log_index{3});
+  CHECK(r.held()->lacks == "memory or open files");
   // Once a second at the most in the end, not in a loop.
   CHECK(r.processor->batches.size() < 25);
   CHECK(r.processor->batches.size() > 10);
   r.processor->lacks_for.clear();
   r.t.pass(1s);
-  CHECK_FALSE(r.hold->now());
+  CHECK_FALSE(r.held());
   CHECK(r.member->applied.back() == raft::log_index{4});
   CHECK(r.fatal.empty());
   const auto all = r.processor->commands();
@@ -318,16 +318,34 @@ TEST_CASE("what memory is short for comes again with pauses, one by one, and not
   CHECK(r.processor->batches.back() == answers{"c5", "c6", "c7"});
 }
 
+TEST_CASE("slow attempts that run out of memory take an ever smaller share of the time") {
+  caller_rig r;
+  r.processor->lacks_for = "c1";
+  r.processor->holds = true;
+  r.commit(1, 1, 1);
+  r.t.run();
+  for (const auto pause : {4s, 8s, 16s, 32s, 64s, 128s, 256s, 300s, 300s}) {
+    const auto attempts = r.processor->batches.size();
+    r.t.pass(2s);
+    r.answer();
+    r.t.pass(pause - 100ms);
+    REQUIRE(r.processor->batches.size() == attempts);
+    r.t.pass(100ms);
+    REQUIRE(r.processor->batches.size() == attempts + 1);
+  }
+  r.answer();
+}
+
 TEST_CASE("an entry that this program cannot apply is held back with its reason") {
   caller_rig r;
   r.processor->status = {persistence::status_code::held, "field x differs"};
   r.commit(1, 1, 1);
   r.t.run();
-  REQUIRE(r.hold->now());
-  CHECK(r.hold->now()->lacks == "a compatible program: field x differs");
+  REQUIRE(r.held());
+  CHECK(r.held()->lacks == "a compatible program: field x differs");
   r.processor->status = {};
   r.t.pass(1s);
-  CHECK_FALSE(r.hold->now());
+  CHECK_FALSE(r.held());
   CHECK(r.fatal.empty());
 }
 
@@ -339,8 +357,8 @@ TEST_CASE("a processor that knows no second attempts starts again with its membe
   CHECK(ended(r.t, *r.caller));
   CHECK(r.processor->batches.size() == 1);
   CHECK(r.fatal.empty());
-  REQUIRE(r.hold->now());
-  CHECK(r.hold->now()->index == raft::log_index{1});
+  REQUIRE(r.held());
+  CHECK(r.held()->at.index == raft::log_index{1});
 }
 
 TEST_CASE("a fenced FSM caller ends without a word: a newer member owns the data") {

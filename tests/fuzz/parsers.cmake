@@ -14,6 +14,7 @@ set(fuzz_target_sources
   ${root}/persistence/private_directory.cpp
   ${root}/persistence/snapshot.cpp
   ${root}/persistence/database/state_records.cpp
+  ${root}/backup/rules/job_stream.cpp
   ${root}/cluster/health/report_format.cpp
   ${root}/durable/app_definition.cpp
   ${root}/durable/effects/effect_report.cpp

@@ -3,6 +3,7 @@
 #include <cstdio>
 #include <filesystem>
 
+#include "backup/rules/job_stream.hpp"
 #include "codec/control.hpp"
 #include "codec/credentials.hpp"
 #include "codec/founding.hpp"
@@ -314,6 +315,21 @@ void write_copies_messages(const seeds& to) {
   to.add("saved", '\2' + naming::encode(naming::saved_copies{7, 8, a.updates}));
 }
 
+void write_job_streams(const seeds& to) {
+  using enum groups::job_message;
+  const auto stream = [](std::initializer_list<std::pair<groups::job_message, const char*>> all) {
+    std::string bytes;
+    for (const auto& [kind, body] : all) groups::append_message(bytes, kind, body);
+    return bytes;
+  };
+  const auto backup = stream(
+      {{waiting, ""}, {head, "{}"}, {group, R"({"name":"kv"})"}, {part, "keys"}, {again, ""}});
+  to.add("backup", backup + stream({{end, "{}"}}));
+  to.add("rescue", stream({{progress, "{}"}, {failure, R"({"code":"refused"})"}}));
+  to.add("unfinished", backup + std::string("p\x40\0\0\0keys", 9));
+  to.add("too_large", backup + std::string("p\x40\0\0\1", 5));
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -342,5 +358,6 @@ int main(int argc, char** argv) {
   fuzz::write_directory_corpus(seeds(corpus / "directory"));
   write_options(seeds(corpus / "server_options"));
   write_copies_messages(seeds(corpus / "copies_messages"));
+  write_job_streams(seeds(corpus / "job_stream"));
   return 0;
 }

@@ -67,4 +67,14 @@ TEST_CASE("a skip needs no handler, and otherwise has the checks of a set-aside"
   CHECK(groups::decide_set_aside(round).value().kind == control_kind::rebuild);
 }
 
+TEST_CASE("a command that has run out of memory is skipped only if every member has halted") {
+  const auto unsure = GENERATE(std::optional<halt_reply>{}, std::optional(halt_reply{}));
+  auto round = round_of(2, {halt_reply{halt_outcome::halted}, unsure});
+  round.wanted.kind = control_kind::skip;
+  round.is_held = true;
+  CHECK_FALSE(groups::decide_set_aside(round));
+  round.wanted.is_forced = true;
+  CHECK(groups::decide_set_aside(round).value().kind == control_kind::skip);
+}
+
 }  // namespace set_aside_test

@@ -16,7 +16,7 @@ from actor_routes_test import request
 from cluster import Cluster
 from ctl import ctl
 from kinds_test import GROUPS, KindsCase
-from metrics_test import ALERTS, metric, scraped
+from metrics_test import ALERTS, dashboard_expressions, metric, scraped
 from programs import program
 from prometheus import Prometheus
 from sign_ups import SignUps
@@ -116,10 +116,13 @@ class FactoryTest(UnrulyCase):
         self.assertIn(cause, found["evidence"])
         self.assertNotIn("network", found["remedy"])
         self.assertEqual(node.get_json(OVERVIEW)["total"]["leaderless"], 1)
+        problems = 'troupe_kind_problems{kind="tenant"}'
+        self.assertEqual(metric(node, problems), 1)
         self.ctl(cluster, "node", "can-stop", "1")  # to deploy the fix
         self.broken.unlink()
         wait_until(lambda: write(node, name) == 200, "a write", poll_s=POLL_S)
         wait_until(lambda: not findings(node), "no finding", poll_s=POLL_S)
+        self.assertEqual(metric(node, problems), 0)
 
     def test_a_factory_that_throws_is_named_with_its_exception(self):
         self.check_finding("tenant:throws", "the factory threw an exception: no licence")
@@ -234,6 +237,18 @@ class MetricsTest(UnrulyCase):
             (labels, _), = wait_until(lambda: prometheus.query('ALERTS{alertstate="firing"}'),
                                       "an alert", poll_s=POLL_S)
         self.assertEqual((labels["alertname"], labels["kind"]), ("TroupeKindThrows", "tenant"))
+
+    def test_the_dashboard_counts_an_exception_once_although_every_replica_throws_it(self):
+        cluster = self.start_unruly(3)
+        write(cluster.nodes[0], "tenant:a", "throw")
+        name = "troupe_kind_processor_exceptions_total"
+        panel, = (each for each in dashboard_expressions() if name in each)
+        targets = [node.http_address for node in cluster.nodes]
+        job = {"job_name": "troupe", "static_configs": [{"targets": targets}]}
+        with Prometheus(f"scrape_configs: {json.dumps([job])}\n") as prometheus:
+            wait_until(lambda: len(prometheus.query(f"{name} == 1")) == 3, "scrapes", poll_s=POLL_S)
+            totals = prometheus.query(re.sub(r"rate\(.*\]\)", f"{name} > 0", panel))
+        self.assertEqual([float(value) for _, value in totals], [1])
 
 
 class ErrorsTest(UnrulyCase):

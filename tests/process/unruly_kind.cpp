@@ -1,7 +1,7 @@
 // A server whose kind `tenant` misbehaves on request. While the file that the variable BROKEN names
 // exists, the factory throws for the keys that start with "throws", and does not return for those
-// that start with "hangs". The processor throws for the command "throw". The group `formless` has
-// no text form, and that of the kind `garbled` throws for every response.
+// that start with "hangs". The processor throws for the command "throw", and obeys "write 600 MiB".
+// The group `formless` has no text form, and that of the kind `garbled` throws for every response.
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
@@ -16,6 +16,10 @@ class thrower final : public troupe::processor {
   [[nodiscard]] std::string group() const override { return "formless"; }
   troupe::reply apply(const troupe::command& entry, troupe::state_batch& batch) override {
     if (entry.data.view() == "throw") throw std::runtime_error("a bug");
+    if (entry.data.view() == "write 600 MiB") {
+      const std::string mebibyte(1U << 20U, 'x');
+      for (int i = 0; i < 600; ++i) batch.put("large", mebibyte);
+    }
     batch.put(to_string(entry.index), entry.data.view());
     return troupe::reply::ok();
   }
