@@ -31,6 +31,8 @@ void add_to_kind(std::string_view kind, const kind_counts& more) {
   if (found == all.counts.end()) return;
   found->second.committed += more.committed;
   found->second.exceptions += more.exceptions;
+  found->second.over_size += more.over_size;
+  found->second.over_rate += more.over_rate;
 }
 
 counts_by_kind counts_of_kinds() {

@@ -16,6 +16,9 @@ namespace troupe::actors {
 struct kind_counts {
   std::uint64_t committed = 0;  ///< entries that were applied while this node led their group
   std::uint64_t exceptions = 0;
+  // Commands that a quota has rejected.
+  std::uint64_t over_size = 0;
+  std::uint64_t over_rate = 0;
 };
 using counts_by_kind = std::map<std::string, kind_counts, std::less<>>;
 

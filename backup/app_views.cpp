@@ -7,6 +7,7 @@
 
 #include "backup/state_copies.hpp"
 #include "cluster/directory/cluster_directory.hpp"
+#include "cluster/placement/directory/quotas.hpp"
 #include "codec/group_name.hpp"
 #include "durable/shard/queues/channel_check.hpp"
 #include "groups/member/group_actor.hpp"
@@ -237,6 +238,7 @@ std::vector<codec::backup_app> apps_to_save(const placement::directory& state) {
     all.push_back(
         {name, app.shard_count, app.is_kind() ? app.active_version : 0, app.has_workers()});
     all.back().layout = state.layout_of(name);
+    all.back().limits = placement::stored_quota(state, name);
     all.back().has_zones = !all.back().layout.zones.empty();
   }
   return all;

@@ -11,6 +11,7 @@
 #include "backup/directory_calls.hpp"
 #include "backup/recovery_call.hpp"
 #include "cluster/directory/cluster_directory.hpp"
+#include "cluster/placement/directory/quotas.hpp"
 #include "codec/group_name.hpp"
 #include "codec/release.hpp"
 #include "node/node_internals.hpp"
@@ -325,7 +326,12 @@ class backup_saver {
     if (exported.outcome != job_outcome::done) {
       fields.update({{"outcome", name_of(exported.outcome)}, {"message", exported.message}});
     }
-    if (!exported.id.is_none()) fields["id"] = exported.id.value();
+    if (!exported.id.is_none()) {
+      fields["id"] = exported.id.value();
+      const auto own = placement::stored_quota(*directory_, {}, exported.id);
+      if (own.size_max) fields["size_max"] = *own.size_max;
+      if (own.write_rate_max) fields["write_rate_max"] = *own.write_rate_max;
+    }
     if (exported.holder.is_none()) fields["empty"] = true;
     if (same) fields["unchanged"] = {{"index", same->index.value()}, {"term", same->term.value()}};
     auto why = send_fields(job_message::group, fields);

@@ -10,6 +10,7 @@
 #include "backup/directory_calls.hpp"
 #include "cluster/directory/cluster_directory.hpp"
 #include "cluster/directory/level_check.hpp"
+#include "cluster/placement/directory/quotas.hpp"
 #include "cluster/placement/planner/app_plan.hpp"
 #include "cluster/placement/wording.hpp"
 #include "cluster/planning/group_changer.hpp"
@@ -25,6 +26,21 @@ constexpr std::chrono::minutes group_creation_timeout{1};
 /// Twice what a node works on at a time, so that the timeout is hardly spent in a queue.
 constexpr std::size_t creations_in_flight_max = 512;
 
+bool has_other_groups(const placement::directory& state, const std::string& kind,
+                      const std::vector<std::string>& groups) {
+  const std::set<std::string_view> restored(groups.begin(), groups.end());
+  return std::ranges::any_of(state.groups, [&](const auto& group) {
+    return group.second.app == kind && !restored.contains(group.second.name);
+  });
+}
+
+/// The limits of `saved` that `own` does not set.
+quota missing_limits(const quota& own, quota saved) {
+  if (own.size_max) saved.size_max.reset();
+  if (own.write_rate_max) saved.write_rate_max.reset();
+  return saved;
+}
+
 /// See restore_layouts().
 codec::kind_layout layout_after_restore(const placement::directory& state,
                                         const codec::backup_app& saved,
@@ -34,13 +50,9 @@ codec::kind_layout layout_after_restore(const placement::directory& state,
                                   own.zones.empty() ? saved.layout.zones : own.zones,
                                   own.one_per_zone || saved.layout.one_per_zone};
   if (merged == own) return own;
-  const std::set<std::string_view> restored(groups.begin(), groups.end());
-  const bool has_other_groups = std::ranges::any_of(state.groups, [&](const auto& group) {
-    return group.second.app == saved.name && !restored.contains(group.second.name);
-  });
   const bool can_be_met =
       next_placing_step(state, saved.name, merged, false).next == group_step::action::propose;
-  return can_be_met && !has_other_groups ? merged : own;
+  return can_be_met && !has_other_groups(state, saved.name, groups) ? merged : own;
 }
 
 /// This cluster's zones may have other names, and then only an operator can choose them.
@@ -160,6 +172,46 @@ error restore_layouts(node& on, const std::vector<codec::backup_app>& apps,
     if (why.code != error_code::ok) return why;
   }
   return {};
+}
+
+raft::expected<std::map<std::string, std::string>, error> restore_quotas(
+    node& on, const std::vector<codec::backup_app>& apps,
+    const std::vector<codec::backup_group>& groups, const std::vector<std::string>& selected,
+    const std::function<bool()>& pause) {
+  const auto has_quota = [](const auto& saved) { return saved.limits != quota{}; };
+  if (std::ranges::none_of(apps, has_quota) && std::ranges::none_of(groups, has_quota)) {
+    return std::map<std::string, std::string>{};
+  }
+  const auto current = current_directory(on);
+  if (!current) return raft::unexpected(current.error());
+  const auto& state = **current;
+  for (const auto& kind : apps) {
+    if (!has_quota(kind) || !state.is_kind(kind.name)) continue;
+    const auto own = placement::stored_quota(state, kind.name);
+    const auto added =
+        has_other_groups(state, kind.name, selected) ? quota{} : missing_limits(own, kind.limits);
+    if (placement::completed_quota(own, added) != kind.limits) {
+      actors::log_warning("kind {} has another quota than in the backup", kind.name);
+    }
+    if (added == quota{}) continue;
+    auto why = on.set_quota(kind.name, added, group_creation_timeout).get();
+    if (why.code != error_code::ok) return raft::unexpected(std::move(why));
+  }
+  std::map<std::string, codec::catalog_request> changes;
+  std::vector<std::string> names;
+  for (const auto& saved : groups) {
+    const auto* const id = placement::lookup(state.group_ids, saved.name);
+    if (id == nullptr) continue;
+    const auto added = missing_limits(placement::stored_quota(state, {}, *id), saved.limits);
+    if (added == quota{}) continue;
+    changes[saved.name] = {.action = codec::catalog_action::set_quota,
+                           .name = codec::exact_group_name(saved.name, *id),
+                           .limits = added};
+    names.push_back(saved.name);
+  }
+  return change_each(
+      names, [&](const std::string& name) { return start_change(on, changes.at(name)); },
+      [&](std::size_t /*ended*/) { return pause(); });
 }
 
 raft::expected<std::vector<restored_group>, error> groups_to_create(

@@ -1,6 +1,6 @@
-// restored_kinds: gives a backup's kinds their layouts, creates those of their groups that the
-// cluster does not have, and keeps one tenant's data from another's permissions. Independent of
-// their data. See docs/internals/backup.md.
+// restored_kinds: gives a backup's kinds their layouts and quotas, creates those of their groups
+// that the cluster does not have, and keeps one tenant's data from another's permissions.
+// Independent of their data. See docs/internals/backup.md.
 //
 // All functions block.
 #pragma once
@@ -30,6 +30,15 @@ raft::expected<std::vector<restored_group>, error> groups_to_create(
 /// nodes cannot meet that, or if groups outside the restore would have to move.
 error restore_layouts(node& on, const std::vector<codec::backup_app>& apps,
                       const std::vector<std::string>& groups);
+
+/// Call it after create_groups(), with the restored `apps` and `groups`, and all `selected`
+/// groups. Safe to repeat. A kind or group keeps the limits that are set in this
+/// cluster, and gets its other saved ones. A kind gets none if it has groups outside the restore.
+/// Returns the causes for the groups that have failed.
+raft::expected<std::map<std::string, std::string>, error> restore_quotas(
+    node& on, const std::vector<codec::backup_app>& apps,
+    const std::vector<codec::backup_group>& groups, const std::vector<std::string>& selected,
+    const std::function<bool()>& pause);
 
 /// Whether the existing group `id` is neither the saved one, nor one that a restore has created
 /// from that tenant. False if the backup has no IDs.

@@ -674,6 +674,14 @@ std::string restorer::create_missing(const codec::backup_head& head,
   });
   if (!failed) return failed.error().message;
   plan.failed.merge(*failed);
+  std::erase_if(of_kinds, [&](const auto& group) { return plan.failed.contains(group.name); });
+  auto kinds = head.apps;
+  std::erase_if(kinds, [&](const auto& saved) {
+    return std::ranges::count(wanted_.apps, saved.name, &codec::backup_app::name) == 0;
+  });
+  failed = restore_quotas(*node_, kinds, of_kinds, wanted_.groups, [this] { return pause(); });
+  if (!failed) return failed.error().message;
+  plan.failed.merge(*failed);
   return {};
 }
 

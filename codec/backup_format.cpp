@@ -125,6 +125,22 @@ kind_layout take_layout(backup_fields& fields) {
   return layout;
 }
 
+/// 0 stands for a limit that is not set.
+void add_quota(std::string& out, const quota& limits) {
+  add_number(out, limits.size_max.value_or(0));
+  add_number(out, limits.write_rate_max.value_or(0));
+}
+
+quota take_quota(backup_fields& fields) {
+  quota limits;
+  for (auto* const limit : {&limits.size_max, &limits.write_rate_max}) {
+    const auto value = fields.number<std::uint64_t>();
+    fields.require(value <= quota::value_max || value == quota::unlimited);
+    if (value != 0) *limit = value;
+  }
+  return limits;
+}
+
 std::uint32_t version_for(const backup_head& head) {
   const auto has_layout = [](const backup_app& app) { return app.layout != kind_layout{}; };
   if (std::ranges::any_of(head.apps, has_layout)) return 5;
@@ -180,7 +196,11 @@ std::optional<std::string> backup_writer::part(const std::string& group, std::st
   const auto second = fields.number<std::uint64_t>();
   if (!fields.ok() || !fields.is_over()) return std::nullopt;
   if (kind == kind_group) {
-    seen.group = {group, raft::log_index{first}, raft::term{second}, seen.group.id};
+    seen.group = {.name = group,
+                  .index = raft::log_index{first},
+                  .term = raft::term{second},
+                  .id = seen.group.id,
+                  .limits = seen.group.limits};
     return begin_group(seen.group);
   }
   if (kind != kind_group_end) return std::nullopt;
@@ -210,7 +230,9 @@ std::string backup_writer::begin(const backup_head& head) {
     const bool flag = app.is_kind() ? app.is_partial : app.has_workers;
     const int flags = (flag ? 1 : 0) + (app.has_zones ? 2 : 0);
     if (version >= 3) add_number(body, static_cast<std::uint8_t>(flags));
-    if (version >= 5 && app.is_kind()) add_layout(body, app.layout);
+    if (version < 5 || !app.is_kind()) continue;
+    add_layout(body, app.layout);
+    add_quota(body, app.limits);
   }
   if (version >= 3) add_number(body, head.level);
   std::string out(backup_magic);
@@ -227,6 +249,7 @@ std::string backup_writer::begin_group(const backup_group& group) {
   if (has_ids_) {
     add_number(body, group.id.value());
     add_number(body, static_cast<std::uint8_t>(group.is_copy ? 1 : 0));
+    add_quota(body, group.limits);
   }
   return frame(kind_group, body);
 }
@@ -328,7 +351,10 @@ backup_reader::understood<backup_head> backup_reader::begin() {
     const unsigned flags = version >= 3 ? fields.number<std::uint8_t>() : 0;
     (app.is_kind() ? app.is_partial : app.has_workers) = (flags & 1U) != 0;
     app.has_zones = app.is_kind() && (flags & 2U) != 0;
-    if (version >= 5 && app.is_kind()) app.layout = take_layout(fields);
+    if (version >= 5 && app.is_kind()) {
+      app.layout = take_layout(fields);
+      app.limits = take_quota(fields);
+    }
     head_.apps.push_back(std::move(app));
   }
   if (version >= 3) head_.level = fields.number<std::uint32_t>();
@@ -369,6 +395,7 @@ backup_reader::understood<std::optional<backup_group>> backup_reader::next_group
   if (head_.has_ids) {
     group.id = raft::group_id{fields.number<std::uint64_t>()};
     group.is_copy = fields.number<std::uint8_t>() != 0;
+    group.limits = take_quota(fields);
   }
   const bool fits = next->kind == kind_group && fields.ok() && fields.is_over() &&
                     groups_ < head_.groups.size() && group.name == head_.groups[groups_];

@@ -13,6 +13,7 @@
 #include "codec/kind_layout.hpp"
 #include "raft/expected.hpp"
 #include "raft/types.hpp"
+#include "troupe/quota.hpp"
 
 namespace troupe::codec {
 
@@ -35,6 +36,7 @@ struct backup_app {
   bool is_partial = false;        ///< of a kind: only some of its groups were selected
   bool has_zones = false;         ///< of a kind: it had to stay in certain zones; from level 7
   kind_layout layout{};           ///< of a kind; from level 8
+  quota limits{};                 ///< of a kind; from level 8
 
   [[nodiscard]] bool is_kind() const { return shard_count == 0; }
   friend bool operator==(const backup_app&, const backup_app&) = default;
@@ -72,6 +74,7 @@ struct backup_group {
   raft::term term;
   raft::group_id id{};   ///< of the saved group of a kind; none if the backup does not record it
   bool is_copy = false;  ///< the group with that `id` had another name
+  quota limits{};        ///< its overrides of its kind's; only with an `id`
   friend bool operator==(const backup_group&, const backup_group&) = default;
 };
 
@@ -109,7 +112,7 @@ struct backup_part {
 class backup_writer {
  public:
   /// Calls the function below that fits a part of the group's export. None if it is malformed.
-  /// An export has no ID, so the caller sets `seen.group.id` before the first part.
+  /// An export has no ID, so the caller sets `id` and `limits` of `seen.group` first.
   std::optional<std::string> part(const std::string& group, std::string_view bytes,
                                   backup_part& seen);
 

@@ -3,17 +3,19 @@
 #include "codec/fields.hpp"
 #include "codec/kind_layout_fields.hpp"
 #include "codec/limits.hpp"
+#include "codec/quota_fields.hpp"
 
 namespace troupe::codec {
 
 void fields(auto& f, is<catalog_request> auto& m) {
   f.tuple("request", 4);
-  f("action", m.action, as::at_most{static_cast<std::uint64_t>(catalog_action::create_new)});
+  f("action", m.action, as::at_most{static_cast<std::uint64_t>(catalog_action::set_quota)});
   f("name", m.name, as::binary{request_group_bytes_max});
   f("after", m.after, as::binary{request_group_bytes_max});
   f("limit", m.limit);
   if (m.action == catalog_action::place) f("layout", m.layout, as::tuple{3});
   if (m.action == catalog_action::create_new) f("key", m.key, as::binary{creation_key_bytes_max});
+  if (m.action == catalog_action::set_quota) f("quota", m.limits, as::tuple{2});
 }
 
 void fields(auto& f, is<catalog_page> auto& m) {

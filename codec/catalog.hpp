@@ -1,5 +1,6 @@
-// catalog: the requests that create, remove, list and place the groups of kinds, as a native client
-// sends them. Independent of how they are carried out. See docs/specification/wire-format.md.
+// catalog: the requests that create, remove, list, place and limit the groups of kinds, as a native
+// client sends them. Independent of how they are carried out. See
+// docs/specification/wire-format.md.
 #pragma once
 
 #include <cstddef>
@@ -12,6 +13,7 @@
 #include "codec/kind_layout.hpp"
 #include "raft/expected.hpp"
 #include "raft/types.hpp"
+#include "troupe/quota.hpp"
 
 namespace troupe::codec {
 
@@ -22,7 +24,15 @@ inline constexpr std::uint32_t catalog_page_max = 10'000;
 inline constexpr std::size_t creation_key_bytes_max = 256;
 
 /// The values are on the wire: never renumber them.
-enum class catalog_action : std::uint8_t { create, remove, list, find, place, create_new };
+enum class catalog_action : std::uint8_t {
+  create,
+  remove,
+  list,
+  find,
+  place,
+  create_new,
+  set_quota
+};
 
 constexpr bool is_creation(catalog_action action) {
   return action == catalog_action::create || action == catalog_action::create_new;
@@ -34,12 +44,13 @@ constexpr bool is_change(catalog_action action) {
 
 struct catalog_request {
   catalog_action action = catalog_action::list;
-  std::string name{};   ///< of the group, or of the kind to list or place
+  std::string name{};   ///< of the group, or of the kind to list, place or limit
   std::string after{};  ///< only to list
   std::uint32_t limit = 0;
   kind_layout layout{};      ///< only to place
   bool is_restored = false;  ///< only to create; see placement::create_group. Never sent.
   std::string key{};         ///< only for create_new: the idempotency key, if there is one
+  quota limits{};            ///< only for set_quota
   friend bool operator==(const catalog_request&, const catalog_request&) = default;
 };
 
@@ -47,7 +58,7 @@ struct catalog_request {
 inline constexpr raft::log_index index_if_created{1};
 
 /// The response to `list`. That to a creation and `find` is the group's exact name, and that to
-/// `remove` and `place` is empty.
+/// the others is empty.
 struct catalog_page {
   std::vector<std::string> groups{};
   bool has_more = false;

@@ -19,6 +19,7 @@
 #include "codec/membership.hpp"
 #include "raft/core.hpp"
 #include "troupe/group.hpp"
+#include "troupe/quota.hpp"
 
 namespace troupe::groups {
 
@@ -109,6 +110,14 @@ class group_placement {
   /// The processor version that a shard with these members should activate; 0 if there is none.
   [[nodiscard]] virtual std::uint32_t version_for(raft::group_id shard,
                                                   const raft::configuration& members) const = 0;
+
+  // ---- quotas -----------------------------------------------------------------------------------
+
+  /// The `limits` and `own` of a kind's group.
+  [[nodiscard]] virtual quota_status quota_of(raft::group_id /*group*/) const { return {}; }
+  /// Changes whenever a result of quota_of() may have, and takes no lock. The group actors that are
+  /// concerned also get `due`.
+  [[nodiscard]] virtual std::uint64_t quota_revision() const { return 0; }
 };
 
 }  // namespace troupe::groups

@@ -122,6 +122,18 @@ std::future<error> group_catalog::place_kind(const std::string& kind, const kind
       [&](const auto& done) { place_kind(kind, wanted, timeout, done); });
 }
 
+void group_catalog::set_quota(const std::string& name, const quota& wanted,
+                              std::chrono::milliseconds timeout, std::function<void(error)> done) {
+  change({.action = codec::catalog_action::set_quota, .name = name, .limits = wanted}, timeout,
+         std::move(done));
+}
+
+std::future<error> group_catalog::set_quota(const std::string& name, const quota& wanted,
+                                            std::chrono::milliseconds timeout) {
+  return watched_future::of<error>(
+      [&](const auto& done) { set_quota(name, wanted, timeout, done); });
+}
+
 void group_catalog::list_groups(const std::string& kind, const group_list_options& options,
                                 std::function<void(listed)> done) {
   ask_catalog({codec::catalog_action::list, kind, options.after, options.limit}, options.timeout,

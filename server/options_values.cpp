@@ -52,19 +52,23 @@ constexpr std::array times{named_size{"ms", 1},        named_size{"s", 1'000},
                            named_size{"min", 60'000},  named_size{"h", 3'600'000},
                            named_size{"d", 86'400'000}};
 
-/// In KiB. What people call a megabyte of memory or disk is 1024 kilobytes.
-constexpr std::array sizes{
-    named_size{"k", 1},         named_size{"kb", 1},         named_size{"kib", 1},
-    named_size{"m", 1U << 10U}, named_size{"mb", 1U << 10U}, named_size{"mib", 1U << 10U},
-    named_size{"g", 1U << 20U}, named_size{"gb", 1U << 20U}, named_size{"gib", 1U << 20U},
-    named_size{"t", 1U << 30U}, named_size{"tb", 1U << 30U}, named_size{"tib", 1U << 30U}};
+/// In bytes. What people call a megabyte of memory or disk is 1024 kilobytes.
+std::optional<std::uint64_t> bytes_of_unit(std::string_view name) {
+  if (name == "b" || name == "byte" || name == "bytes") return 1;
+  const auto power = name.empty() ? std::string_view::npos : std::string_view("kmgt").find(name[0]);
+  if (power == std::string_view::npos) return std::nullopt;
+  name.remove_prefix(1);
+  if (!name.empty() && name != "b" && name != "i" && name != "ib") return std::nullopt;
+  return std::uint64_t{1} << (10 * (power + 1));
+}
 
 bool is_time(unit in) {
   return in == unit::milliseconds || in == unit::seconds || in == unit::days;
 }
 
-std::optional<std::uint64_t> size_of(std::string_view name, std::span<const named_size> known) {
-  for (const auto& each : known) {
+std::optional<std::uint64_t> size_of(std::string_view name, unit in) {
+  if (!is_time(in)) return bytes_of_unit(name);
+  for (const auto& each : times) {
     if (each.name == name) return each.size;
   }
   return std::nullopt;
@@ -81,6 +85,9 @@ std::string_view usual_name(unit in) {
     case unit::mib:
     case unit::mib_per_second:
       return "mib";
+    case unit::bytes:
+    case unit::bytes_per_second:
+      return "b";
     case unit::none:
       break;
   }
@@ -104,9 +111,8 @@ std::optional<std::uint64_t> thousandths(std::string_view text, unit in) {
     number += *digits(part);
     text.remove_prefix(after);
   }
-  const auto known = is_time(in) ? std::span<const named_size>(times) : sizes;
-  const auto given = size_of(trim(text), known);
-  const auto counted = size_of(usual_name(in), known);
+  const auto given = size_of(trim(text), in);
+  const auto counted = size_of(usual_name(in), in);
   if (!given || !counted || number > UINT64_MAX / *given) return std::nullopt;
   number *= *given;
   if (number % *counted != 0) return std::nullopt;
@@ -216,14 +222,20 @@ parsed<std::uint64_t> parse_quantity(std::string_view text, unit in, std::uint64
   auto plain = parse_number(text, least, most);
   if (plain || in == unit::none) return plain;
   auto named = small_letters(text);
-  if (in == unit::mib_per_second && named.ends_with("/s")) named.resize(named.size() - 2);
+  const bool is_rate = in == unit::mib_per_second || in == unit::bytes_per_second;
+  if (is_rate && named.ends_with("/s")) named.resize(named.size() - 2);
+  const bool counts_bytes = in == unit::bytes || in == unit::bytes_per_second;
+  if (auto bare = parse_number(named, least, most)) return bare;
   const auto value = thousandths(named, in);
-  if (value && *value % 1'000 == 0 && *value / 1'000 >= least && *value / 1'000 <= most) {
+  // A size such as 1.1GiB is no whole number of bytes.
+  if (value && (counts_bytes || *value % 1'000 == 0) && *value / 1'000 >= least &&
+      *value / 1'000 <= most) {
     return *value / 1'000;
   }
   const std::string_view what = in == unit::milliseconds ? "milliseconds"
                                 : in == unit::seconds    ? "seconds"
                                 : in == unit::days       ? "days"
+                                : counts_bytes           ? "bytes"
                                                          : "MiB";
   return because(plain.error() + ", in " + std::string(what) + " or with a unit, as in " +
                  (is_time(in) ? in == unit::days ? "30d" : "5s" : "64MiB"));

@@ -28,7 +28,16 @@ constexpr std::uint64_t node_id_max = (std::uint64_t{1} << 63U) - 1;
 constexpr std::size_t cluster_name_bytes_max = 64;
 
 /// What a number counts when its text does not say it.
-enum class unit : std::uint8_t { none, milliseconds, seconds, days, mib, mib_per_second };
+enum class unit : std::uint8_t {
+  none,
+  milliseconds,
+  seconds,
+  days,
+  mib,
+  mib_per_second,
+  bytes,
+  bytes_per_second
+};
 
 /// Blanks around a text never count, nor does the case of words.
 parsed<std::uint64_t> parse_number(std::string_view text, std::uint64_t least, std::uint64_t most);

@@ -14,6 +14,7 @@
 #include "raft/expected.hpp"
 #include "troupe/error.hpp"
 #include "troupe/group.hpp"
+#include "troupe/quota.hpp"
 
 namespace troupe {
 
@@ -164,6 +165,16 @@ class group_catalog {
                   std::chrono::milliseconds timeout, std::function<void(error)> done);
   [[nodiscard]] std::future<error> place_kind(
       const std::string& kind, const kind_placement& wanted,
+      std::chrono::milliseconds timeout = group_change_timeout);
+
+  /// Changes the limits that have a value in `wanted`. `name` is a kind, whose limits hold for each
+  /// of its groups, or one group, whose limits override those of its kind until it is removed.
+  /// After success they are in force on all nodes that this one reaches. From a client it needs an
+  /// administrator. Further errors: unknown_group, refused (the cluster's level is too low).
+  void set_quota(const std::string& name, const quota& wanted, std::chrono::milliseconds timeout,
+                 std::function<void(error)> done);
+  [[nodiscard]] std::future<error> set_quota(
+      const std::string& name, const quota& wanted,
       std::chrono::milliseconds timeout = group_change_timeout);
 
   /// One page of a kind's groups. It reflects every change that had succeeded before the call.

@@ -12,6 +12,7 @@
 #include <array>
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,6 +22,7 @@
 #include "raft/status.hpp"
 #include "raft/types.hpp"
 #include "troupe/error.hpp"
+#include "troupe/quota.hpp"
 
 namespace troupe {
 
@@ -36,13 +38,14 @@ enum class problem_kind : std::uint8_t {
   unregistered,         ///< the node stores the group, but the program has no processor for it
   faulty_query,         ///< an actor's query crashed or hung, so the node rejects its queries
   data_differs,         ///< from a node of 0.6.0: like no_majority, but the replica keeps serving
+  out_of_memory,        ///< the command at `index` keeps running out of memory or open files
 };
 
 /// In the order of problem_kind. They appear in JSON and as metric labels: never rename.
-inline constexpr std::array<std::string_view, 11> problem_names{
-    "not_founded",    "conflict",     "diverged",    "no_majority",
-    "replies_differ", "suspended",    "stuck",       "unsupported_version",
-    "unregistered",   "faulty_query", "data_differs"};
+inline constexpr std::array<std::string_view, 12> problem_names{
+    "not_founded",    "conflict",     "diverged",     "no_majority",
+    "replies_differ", "suspended",    "stuck",        "unsupported_version",
+    "unregistered",   "faulty_query", "data_differs", "out_of_memory"};
 
 constexpr std::string_view name_of(problem_kind kind) {
   return problem_names.at(static_cast<std::size_t>(kind));
@@ -91,6 +94,7 @@ struct group_status {
   raft::group_id id{};
   std::string app{};        ///< of a shard, or the kind; empty for a group that is on every node
   bool is_of_kind = false;  ///< `app` is a kind
+  quota_status quota{};     ///< of a kind's group
 };
 
 /// A replica of a shard that the directory does not place on this node. It is kept until the
@@ -156,6 +160,8 @@ struct node_status {
   std::vector<unregistered_group> unregistered{};  ///< sorted by name; not among `groups`
   std::vector<unaccounted_replica> unaccounted{};  ///< sorted by id
   std::vector<raft::node_id> unreachable{};        ///< the members that it has no connection to
+  /// By kind: the replicas whose factory fails.
+  std::map<std::string, std::uint64_t> not_started{};
 };
 
 }  // namespace troupe

@@ -153,6 +153,11 @@ std::string backup_assembly::begin_group(const nlohmann::json& fields) {
   }
   part_ = codec::backup_part{};
   part_->group.id = raft::group_id{fields.value("id", std::uint64_t{0})};
+  auto& own = part_->group.limits;
+  if (fields.contains("size_max")) fields.at("size_max").get_to(own.size_max.emplace());
+  if (fields.contains("write_rate_max")) {
+    fields.at("write_rate_max").get_to(own.write_rate_max.emplace());
+  }
   return {};
 }
 

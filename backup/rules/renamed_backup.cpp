@@ -81,7 +81,8 @@ std::string renamed_backup::next_frames() {
     return {};
   }
   is_in_group_ = true;
-  return writer_.begin_group({new_name_, (*next)->index, (*next)->term, (*next)->id, true});
+  return writer_.begin_group(
+      {new_name_, (*next)->index, (*next)->term, (*next)->id, true, (*next)->limits});
 }
 
 }  // namespace troupe::groups

@@ -8,6 +8,7 @@
 #include "cluster/directory/app_table.hpp"
 #include "cluster/directory/cluster_directory.hpp"
 #include "cluster/directory/reconciler.hpp"
+#include "cluster/placement/directory/quotas.hpp"
 #include "groups/requests/shard_names.hpp"
 #include "persistence/wording.hpp"
 
@@ -52,10 +53,11 @@ class directory_placement final : public group_placement {
         groups_(node.groups),
         directory_(node.cluster),
         apps_(node.apps),
-        wakeups_(directory_->subscribe(
-            [local = groups_, events = node.link_changes](const directory_change& change) {
-              wake_replicas(*local, *events, change);
-            })) {}
+        wakeups_(directory_->subscribe([local = groups_, events = node.link_changes,
+                                        revision = revision_](const directory_change& change) {
+          ++*revision;
+          wake_replicas(*local, *events, change);
+        })) {}
 
   [[nodiscard]] std::optional<group_route> route(const std::string& group) const override {
     return directory_->route(group);
@@ -158,6 +160,17 @@ class directory_placement final : public group_placement {
     return version;
   }
 
+  [[nodiscard]] quota_status quota_of(raft::group_id group) const override {
+    quota_status found;
+    directory_->read([&](const placement::directory& state) {
+      found.limits = placement::limits_of(state, group);
+      found.own = placement::stored_quota(state, {}, group);
+    });
+    return found;
+  }
+
+  [[nodiscard]] std::uint64_t quota_revision() const override { return *revision_; }
+
  private:
   /// None unless the name is, or may be, that of a kind's group.
   [[nodiscard]] std::optional<name_check> check_kind(const std::string& group,
@@ -204,6 +217,8 @@ class directory_placement final : public group_placement {
   }
 
   const std::shared_ptr<std::atomic<bool>> has_read_ = std::make_shared<std::atomic<bool>>(false);
+  const std::shared_ptr<std::atomic<std::uint64_t>> revision_ =
+      std::make_shared<std::atomic<std::uint64_t>>(0);
   const std::shared_ptr<const node_facts> facts_;
   const std::shared_ptr<const local_groups> groups_;
   const std::shared_ptr<cluster_directory> directory_;

@@ -16,6 +16,7 @@
 #include "cluster/planning/kind_rules.hpp"
 #include "cluster/planning/node_reports.hpp"
 #include "cluster/planning/replica_keeper.hpp"
+#include "codec/feature.hpp"
 #include "groups/requests/ask_all.hpp"
 
 namespace troupe::groups {
@@ -47,7 +48,7 @@ struct group_change {
   int steps = 0;             ///< that have begun
   bool may_be_made = false;  ///< a proposal was sent, or the directory shows the change
   bool was_created = false;  ///< if it is then removed, this change must not bring it back
-  raft::group_id removing{};
+  raft::group_id target{};   ///< the group to remove or limit
   std::vector<raft::group_id> proposed{};  ///< one for each attempt to create the group
   std::string obstacle = "other changes are ahead of it";
 
@@ -60,13 +61,21 @@ struct group_change {
   }
   /// How an error names the group. The exact name lets the caller repeat a removal safely.
   [[nodiscard]] std::string subject(const std::string& group) const {
-    return removing.is_none() ? group : codec::exact_group_name(group, removing);
+    return target.is_none() ? group : codec::exact_group_name(group, target);
   }
 };
 
 bool expects_kind(const cluster_parts& node, std::string_view kind) {
   const auto added = node.apps->find(kind);
   return added ? added->is_kind() : node.apps->is_adding();
+}
+
+/// A cluster that has just started is about to raise its level, and until then the directory
+/// rejects the proposal, which is repeated.
+bool supports_quotas(const cluster_parts& node) {
+  const auto& peers = *node.facts->nodes;
+  const auto level = std::max(peers.agreed(), peers.common_level(node.facts->level_max));
+  return codec::supports(level, codec::feature::quotas);
 }
 
 error removed_meanwhile(const std::string& group) {
@@ -85,6 +94,7 @@ raft::group_id draw_id_for(const codec::catalog_request& creation) {
 
 const char* activity_of(const group_change& change) {
   if (change.is(catalog_action::place)) return "placing kind '";
+  if (change.is(catalog_action::set_quota)) return "setting the quota of '";
   return change.is(catalog_action::remove) ? "removing group '" : "creating group '";
 }
 
@@ -260,7 +270,7 @@ class group_changer::changes {
   }
 
   void decide_all(const error& of_read) {
-    std::vector<std::string> removed;
+    std::vector<std::string> made;
     for (const auto& group : std::exchange(reading_, {})) {
       auto& change = first_of(group);
       if (of_read.code == error_code::refused || change.waiters.empty()) {
@@ -280,14 +290,14 @@ class group_changer::changes {
           propose(group, change);
           break;
         case group_step::action::wait:
-          if (!change.removing.is_none()) commit_to(group, change, {});
+          if (!change.target.is_none()) commit_to(group, change, {});
           pause(group, step.why.message);
           break;
         case group_step::action::finish:
           if (change.creates()) {
             await_leader(group, change);
           } else {
-            change.is(catalog_action::remove) ? removed.push_back(group) : end(group, {});
+            change.is(catalog_action::place) ? end(group, {}) : made.push_back(group);
           }
           break;
         case group_step::action::fail:
@@ -295,18 +305,21 @@ class group_changer::changes {
           break;
       }
     }
-    if (!removed.empty()) await_nodes(std::move(removed));
+    if (!made.empty()) await_nodes(std::move(made));
   }
 
   group_step next_step(const std::string& group, group_change& change) const {
     const bool is_placing = change.is(catalog_action::place);
-    const auto kind = is_placing ? std::string_view(group) : codec::kind_named_by(group);
+    const auto kind = std::string_view(group).substr(0, group.find(':'));
     const bool is_expected = expects_kind(node_, kind);
     group_step step;
     node_.cluster->read([&](const placement::directory& state) {
       if (change.is(catalog_action::remove)) {
         const auto only = codec::split_exact_name(change.asked.name).id;
-        step = next_removal_step(state, group, change.removing, only);
+        step = next_removal_step(state, group, change.target, only);
+      } else if (change.is(catalog_action::set_quota)) {
+        step = next_quota_step(state, change.asked.name, change.asked.limits, change.target,
+                               is_expected, supports_quotas(node_));
       } else {
         step = is_placing ? next_placing_step(state, group, change.asked.layout, is_expected)
                           : next_creation_step(state, group, is_expected);
@@ -316,7 +329,7 @@ class group_changer::changes {
         step = {group_step::action::fail, name_is_taken(group)};
       }
     });
-    change.removing = step.removing;
+    change.target = step.target;
     if (change.was_created && step.next != group_step::action::finish) {
       return {group_step::action::fail, removed_meanwhile(group)};
     }
@@ -326,9 +339,12 @@ class group_changer::changes {
   /// Each attempt to create a group has a new id. A lost one could otherwise be applied after the
   /// group was removed, and bring its id back.
   void propose(const std::string& group, group_change& change) {
-    placement::command command = placement::remove_group{change.removing};
+    placement::command command = placement::remove_group{change.target};
     if (change.is(catalog_action::place)) {
       command = placement::place_kind{group, change.asked.layout};
+    } else if (change.is(catalog_action::set_quota)) {
+      command = placement::set_quota{group.substr(0, group.find(':')), change.target,
+                                     change.asked.limits};
     } else if (change.creates()) {
       auto voters = next_voters(std::string(codec::kind_named_by(group)));
       if (!voters) return pause(group, std::move(voters).error());
@@ -360,6 +376,8 @@ class group_changer::changes {
     }
     auto& change = first_of(group);
     if (change.is(catalog_action::place)) return resume(group);
+    // Reading it back could find a later change by another caller, and undo that.
+    if (change.is(catalog_action::set_quota)) return await_nodes({group});
     const bool is_removal = change.is(catalog_action::remove);
     auto& counts = counts_[std::string(codec::kind_named_by(group))];
     ++(is_removal ? counts.second : counts.first);
@@ -385,14 +403,14 @@ class group_changer::changes {
   }
 
   /// Not needed for safety, so it may fail. It lets a caller go to any node next, and find the
-  /// group gone.
-  void await_nodes(std::vector<std::string> removed) {
-    in_flight_ += removed.size();
+  /// group gone or the quota in force.
+  void await_nodes(std::vector<std::string> groups) {
+    in_flight_ += groups.size();
     ask_all(*others_, facts().self, asked_nodes::connected, settled_part, {},
             facts().election_timeout(),
-            [inbox = inbox_, removed = std::move(removed)](const node_replies& /*ignored*/) {
+            [inbox = inbox_, groups = std::move(groups)](const node_replies& /*ignored*/) {
               inbox.post([&](events& mail) {
-                for (const auto& group : removed) mail.progressed.push_back({group, {}, true});
+                for (const auto& group : groups) mail.progressed.push_back({group, {}, true});
               });
             });
   }

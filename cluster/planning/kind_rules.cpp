@@ -5,9 +5,12 @@
 #include <set>
 #include <utility>
 
+#include "cluster/placement/directory/quotas.hpp"
 #include "cluster/placement/planner/app_plan.hpp"
 #include "cluster/placement/wording.hpp"
+#include "codec/feature.hpp"
 #include "codec/limits.hpp"
+#include "persistence/wording.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -109,6 +112,12 @@ error check_catalog_request(const codec::catalog_request& request) {
   };
   const auto quoted = "'" + printable_name(request.name) + "'";
   const bool is_placing = request.action == codec::catalog_action::place;
+  if (request.action == codec::catalog_action::set_quota) {
+    if (auto problem = placement::problem_of_quota(request.limits); !problem.empty()) {
+      return invalid(std::move(problem));
+    }
+    if (codec::is_valid_kind(request.name)) return {};
+  }
   if (request.action != codec::catalog_action::list && !is_placing) {
     const auto [name, id] = codec::split_exact_name(request.name);
     if (!id.is_none() && codec::is_creation(request.action) && !request.is_restored) {
@@ -206,6 +215,30 @@ group_step next_placing_step(const placement::directory& state, const std::strin
     return waiting_step(obstacle + ", and node " + to_string(id) + " has not started yet");
   }
   return failed_step(error_code::refused, "kind '" + kind + "' cannot be placed: " + obstacle);
+}
+
+group_step next_quota_step(const placement::directory& state, const std::string& name,
+                           const quota& change, raft::group_id target, bool is_expected,
+                           bool is_supported) {
+  const auto kind = name.substr(0, name.find(':'));
+  if (!state.is_kind(kind)) return without_kind(state, kind, is_expected);
+  if (kind != name) {
+    const auto group = codec::split_exact_name(name).name;
+    const auto found =
+        exact_name_in(state, target.is_none() ? name : codec::exact_group_name(group, target));
+    if (!found) return {group_step::action::fail, found.error()};
+    target = codec::split_exact_name(*found).id;
+  }
+  const auto stored = placement::stored_quota(state, kind, target);
+  if (placement::changed_quota(stored, change, target.is_none()) == stored) {
+    return {group_step::action::finish, {}, target};
+  }
+  if (is_supported) return {group_step::action::propose, {}, target};
+  return failed_step(
+      error_code::refused,
+      "quotas need feature level " + std::to_string(static_cast<int>(codec::feature::quotas)) +
+          ": upgrade every node, then " +
+          persistence::worded("run troupectl finish-upgrade", "raise node_options::level_max"));
 }
 
 raft::expected<std::string, error> exact_name_in(const placement::directory& state,

@@ -1,5 +1,6 @@
-// kind_rules: the next step in creating, removing or placing the groups of a kind, and their list.
-// Pure: independent of when the directory is read. See docs/internals/placement.md.
+// kind_rules: the next step in creating, removing, placing or limiting the groups of a kind, and
+// their list. Pure: independent of when the directory is read.
+// See docs/internals/placement.md.
 #pragma once
 
 #include <cstdint>
@@ -19,14 +20,14 @@ error check_catalog_request(const codec::catalog_request& request);
 
 struct group_step {
   enum class action : std::uint8_t {
-    propose,  ///< create_group, remove_group or place_kind, and then ask again
+    propose,  ///< the change, and then ask again
     wait,     ///< ask again later; `why` is for the case that the caller gives up
     finish,   ///< the directory shows what was asked for
     fail
   };
   action next = action::wait;
   error why{};
-  raft::group_id removing{};
+  raft::group_id target{};  ///< the group to remove or limit
 };
 
 // `state` must be from a linearizable read that began after the request came. `is_expected`: this
@@ -58,6 +59,12 @@ group_step next_removal_step(const placement::directory& state, const std::strin
 /// Fails if the cluster's nodes could not meet the layout even if all were up.
 group_step next_placing_step(const placement::directory& state, const std::string& kind,
                              const codec::kind_layout& layout, bool is_expected);
+
+/// `name` is a kind, or a group's name or exact name. `target` is that of the previous step, as for
+/// a removal. `is_supported`: the cluster has feature::quotas, or is about to.
+group_step next_quota_step(const placement::directory& state, const std::string& name,
+                           const quota& change, raft::group_id target, bool is_expected,
+                           bool is_supported);
 
 /// The exact name of the kind's group that has this name or exact name. Error: unknown_group,
 /// which quotes the exact name during a removal, so that a client can wait for its end.

@@ -27,10 +27,12 @@ class content_checker::worker {
  public:
   worker(caf::actor_system& system, const node_parts& node, control_sender control)
       : node_(node),
+        sizes_(node.sizes),
         control_(std::move(control)),
         clock_(system.clock()),
         check_at_(clock_.now() + same_group_pause) {
     loop_.start(system, [this](clock::time_point now) { return step(now); });
+    sizes_->connect([this] { loop_.wake(); });
   }
 
   void compare(const std::string& group, comparison_done done) {
@@ -69,6 +71,7 @@ class content_checker::worker {
 
   void stop() {
     loop_.stop_and_wait();
+    sizes_->stop();
     static_cast<void>(inbox_.take());
     replicas_.clear();
   }
@@ -160,8 +163,17 @@ class content_checker::worker {
     if (now >= recheck_at_) recheck_stopped(now);
     if (now >= check_at_) check_next(now);
     if (now >= rests_until_) advance_next(now);
-    const auto next = std::min(check_at_, recheck_at_);
+    const auto next = std::min({check_at_, recheck_at_, count_sizes(now)});
     return due_.empty() ? next : std::min(next, std::max(rests_until_, first_due()->second));
+  }
+
+  /// Returns when to go on. A count for which no command waits uses a fifth of the time.
+  clock::time_point count_sizes(clock::time_point now) {
+    const auto began = clock_.now();
+    const auto counted = sizes_->count_next();
+    if (counted == size_counter::slice::none) return actors::loop_actor::idle;
+    if (counted == size_counter::slice::urgent) return now;
+    return began + 5 * std::min<clock::duration>(clock_.now() - began, slice_time_max);
   }
 
   /// replica_for(), for an input.
@@ -227,6 +239,7 @@ class content_checker::worker {
   }
 
   const node_parts& node_;
+  const std::shared_ptr<size_counter> sizes_;
   const control_sender control_;
   caf::actor_clock& clock_;
   const std::shared_ptr<int> pin_count_ = std::make_shared<int>();  ///< shared by each pinned state

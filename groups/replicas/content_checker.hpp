@@ -1,6 +1,7 @@
 // content_checker: compares the whole states of this node's replicas with those of the other
 // members, one group after another and on request. It runs each group's compared_replica on a
-// detached loop, and paces them. Independent of what the data means. Thread-safe.
+// detached loop, and paces them. That loop also does the work of the node's size_counter.
+// Independent of what the data means. Thread-safe.
 //
 //   blocks   its own thread, for one slice of a state at a time
 //   bound    32 pinned states, beyond which a replica skips a comparison; 4,096 queued requests;

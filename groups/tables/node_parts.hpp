@@ -17,6 +17,7 @@
 #include "groups/tables/local_groups.hpp"
 #include "groups/tables/node_figures.hpp"
 #include "groups/tables/role_list.hpp"
+#include "groups/tables/size_counter.hpp"
 #include "persistence/log_store.hpp"
 #include "persistence/state_store.hpp"
 #include "raft/core.hpp"
@@ -25,6 +26,7 @@ namespace troupe::groups {
 
 class node_clock;
 class batch_limiter;
+class tenant_pace;
 
 /// What does not change while a node runs.
 struct node_facts {
@@ -78,10 +80,12 @@ struct node_parts {
   std::shared_ptr<actors::published<forwarder_actor>> router =
       std::make_shared<actors::published<forwarder_actor>>();
   std::shared_ptr<batch_limiter> turns;  ///< null: no group waits for a turn
+  std::shared_ptr<tenant_pace> pace;     ///< null: no group is slowed down
   std::shared_ptr<node_clock> time;  ///< null only in tests without timed groups
   std::shared_ptr<role_list> roles = std::make_shared<role_list>();
   std::shared_ptr<node_figures> figures = std::make_shared<node_figures>();
   std::shared_ptr<actors::disk_room> room = std::make_shared<actors::disk_room>();
+  std::shared_ptr<size_counter> sizes = std::make_shared<size_counter>();
   std::shared_ptr<actors::apply_monitors> monitors = std::make_shared<actors::apply_monitors>();
   std::shared_ptr<persistence::log_store> log;
   std::shared_ptr<persistence::state_store> states;

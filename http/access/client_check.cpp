@@ -67,6 +67,9 @@ error check_catalog_access(const account_table& accounts, std::string_view user,
   if (asked->action == codec::catalog_action::place) {
     return not_authorized("only an administrator places a kind");
   }
+  if (asked->action == codec::catalog_action::set_quota) {
+    return not_authorized("only an administrator sets a quota");
+  }
   const bool reads = !codec::is_change(asked->action);
   const bool finds = asked->action == codec::catalog_action::find;
   const auto touched =

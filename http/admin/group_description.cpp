@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "codec/unnamed_group.hpp"
+#include "http/admin/quota_json.hpp"
 
 namespace troupe::http {
 
@@ -129,6 +130,9 @@ json describe_group(const node_status& node, const group_status& g) {
                     {"highest", g.versions.highest},
                     {"pinned", g.versions.pinned}};
   out["processor_exceptions"] = g.processor_exceptions;
+  if (g.quota.limits != quota{} || g.quota.own != quota{}) {
+    out["quota"] = describe_quota(g.quota, core.soft.role == raft::role::leader);
+  }
   out["members"] = json::array();
   for (const auto id : core.peers.members()) {
     json m{

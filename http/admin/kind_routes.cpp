@@ -3,11 +3,16 @@
 #include <algorithm>
 #include <optional>
 
+#include "cluster/directory/cluster_directory.hpp"
+#include "cluster/placement/directory/quotas.hpp"
+#include "cluster/planning/kind_rules.hpp"
 #include "codec/catalog.hpp"
+#include "http/admin/quota_json.hpp"
 #include "http/query_string.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/json_body.hpp"
 #include "http/wire/long_answer.hpp"
+#include "node/node_internals.hpp"
 #include "troupe/node.hpp"
 
 namespace troupe::http {
@@ -105,6 +110,54 @@ void put_kind_placement(const exchange_ptr& call, node& running, const std::stri
   running.place_kind(kind, *wanted, query->timeout, confirm_with(call, "accepted"));
 }
 
+/// From this node's view of the directory.
+response quota_answer(const placement::directory& state, const std::string& name) {
+  if (codec::is_valid_kind(name)) {
+    if (state.is_kind(name)) {
+      return json_answer(describe_quota(placement::stored_quota(state, name)));
+    }
+    return answer_of({error_code::refused, "no node has added a kind '" + name + "'", {}});
+  }
+  const auto found = groups::exact_name_in(state, name);
+  if (!found) return answer_of(found.error());
+  const auto id = codec::split_exact_name(*found).id;
+  return json_answer(
+      describe_quota(placement::limits_of(state, id), placement::stored_quota(state, {}, id)));
+}
+
+/// GET shows the quota of a kind or a group, and POST changes it first.
+void handle_quota(const exchange_ptr& call, node& running, const std::string& name) {
+  const auto query = read_query(call->request(), group_route_timeout);
+  if (!query) return call->respond(query.error());
+  const bool is_for_kind = call->request().path.starts_with("/admin/v1/kinds/");
+  const bool is_valid = is_for_kind
+                            ? codec::is_valid_kind(name)
+                            : !codec::kind_named_by(codec::split_exact_name(name).name).empty();
+  if (!is_valid) {
+    return call->respond(
+        invalid_argument(is_for_kind ? "kind: is not the name of a kind"
+                                     : "group: only a kind's group, KIND:KEY, has a quota"));
+  }
+  auto change =
+      call->request().method == "POST" ? read_quota(parse_json(call->request().body)) : quota{};
+  if (!change) return call->respond(invalid_argument(std::move(change).error()));
+  const auto directory = running.inside().cluster;
+  const auto respond = [call, directory, name](const error& why) {
+    call->post([call, directory, name, why] {
+      if (why.code != error_code::ok) return call->respond(answer_of(why));
+      response shown;
+      directory->read([&](const auto& state) { shown = quota_answer(state, name); });
+      call->respond(std::move(shown));
+    });
+  };
+  if (*change == quota{}) return directory->catch_up(respond, query->timeout);
+  running.set_quota(name, *change, query->timeout, [directory, respond](const error& why) {
+    if (why.code != error_code::ok) return respond(why);
+    // The change is made, even if the view cannot be brought up to date.
+    directory->catch_up([respond](const error& /*ignored*/) { respond({}); });
+  });
+}
+
 void list_kind(const exchange_ptr& call, node& running, const std::string& kind) {
   group_list_options options;
   const auto query = read_query(call->request(), options.timeout);
@@ -138,6 +191,10 @@ void add_kind_routes(router& routes, const std::shared_ptr<node>& running) {
   add("DELETE", "/admin/v1/groups/{group}", delete_group);
   add("GET", "/admin/v1/kinds/{kind}/groups", list_kind);
   add("PUT", "/admin/v1/kinds/{kind}/placement", put_kind_placement);
+  for (const auto* method : {"GET", "POST"}) {
+    add(method, "/admin/v1/kinds/{kind}/quota", handle_quota);
+    add(method, "/admin/v1/groups/{group}/quota", handle_quota);
+  }
 }
 
 }  // namespace troupe::http

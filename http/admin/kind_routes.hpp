@@ -1,5 +1,5 @@
-// kind_routes: creates, removes and lists groups. See docs/reference/http.md. Independent of how
-// that is done.
+// kind_routes: creates, removes, lists, places and limits groups. See docs/reference/http.md.
+// Independent of how that is done.
 #pragma once
 
 #include <memory>

@@ -15,6 +15,7 @@
 #include "http/metrics/kind_metrics.hpp"
 #include "http/metrics/metrics_sources.hpp"
 #include "http/metrics/process_figures.hpp"
+#include "http/metrics/quota_metrics.hpp"
 #include "http/routes.hpp"
 #include "http/wire/error_answer.hpp"
 #include "http/wire/json_answer.hpp"
@@ -280,6 +281,7 @@ std::string text_of(const node_status& node, const metrics_sources& from, bool i
   all.push_back(problem_family(listed));
   all.push_back(exception_family(listed));
   add_kind_metrics(node, all);
+  add_quota_metrics(node, !is_for_outsider, all);
   if (!node.write_stages.empty()) all.push_back(write_stages_of(node));
   all.push_back(made_way_of(node));
   add_machine(all, from.options);

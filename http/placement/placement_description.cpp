@@ -8,6 +8,7 @@
 #include "cluster/health/placement_faults.hpp"
 #include "cluster/placement/planner/planner.hpp"
 #include "cluster/placement/wording.hpp"
+#include "http/admin/quota_json.hpp"
 
 namespace troupe::http {
 namespace {
@@ -105,6 +106,9 @@ json describe_placed_app(const placement::directory& state, const placement::app
     out["placement"] = {{"replicas", state.replicas_of(app.name)},
                         {"zones", layout->zones},
                         {"one_per_zone", layout->one_per_zone}};
+  }
+  if (const auto* limits = lookup(state.kind_quotas, app.name)) {
+    out["quota"] = describe_quota(*limits);
   }
   return out;
 }

@@ -60,7 +60,10 @@ response answer_of(const error& why) {
       {"code", name_of(why.code)}, {"message", why.message}, {"retriable", is_retriable(why.code)}};
   if (const auto reason = name_of(why.reason); !reason.empty()) body["reason"] = reason;
   if (!why.leader.empty()) body["leader"] = why.leader;
-  return json_answer(status_of(why.code), body);
+  auto answer = json_answer(status_of(why.code), body);
+  answer.is_over_quota =
+      why.reason == error_reason::size_quota || why.reason == error_reason::rate_quota;
+  return answer;
 }
 
 response answer_of(unsigned status, std::string_view code, std::string_view message) {

@@ -22,7 +22,7 @@ PUBLIC = {"error": "codec", "processor": "persistence", "group": "actors", "sess
           "actor": "durable", "app": "durable", "call": "durable", "context": "durable",
           "fields": "durable", "outcome": "durable", "ref": "durable", "workflow": "durable",
           "check_runs": "durable", "kinds": "groups", "recovery": "backup",
-          "kv": "processors", "status": "actors", "tls": "actors",
+          "kv": "processors", "status": "actors", "tls": "actors", "quota": "codec",
           "builtin": "processors", "module": "server", "server": "server", "nacos": "nacos"}
 NODE_INTERNAL_HEADERS_MAX = 14
 FOLDERS = ARROW + ["troupe", "examples", "bench", "tests", "scripts", "cmake", "web"]

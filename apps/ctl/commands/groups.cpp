@@ -9,6 +9,7 @@
 #include "apps/ctl/group_problems.hpp"
 #include "apps/ctl/placement/placed_groups.hpp"
 #include "apps/ctl/placement/reasons.hpp"
+#include "apps/ctl/quotas.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
 #include "codec/group_name.hpp"
@@ -27,6 +28,7 @@ struct group_arguments {
   bool lists_largest = false;
   bool must_be_new = false;
   std::string idempotency_key;
+  quota_arguments limits;
 };
 
 /// "2 at 127.0.0.1:7102", or "none".
@@ -75,6 +77,10 @@ void print_group(const json& group) {
   if (group.contains("version") && !has_problem(group, "unregistered")) {
     lines.add({"version", version_text(group.at("version"))});
     lines.add({"exceptions", cell(group.at("processor_exceptions"))});
+  }
+  if (group.contains("quota")) {
+    lines.add({"size", size_quota_text(group.at("quota"))});
+    lines.add({"write rate", rate_quota_text(group.at("quota"))});
   }
   lines.print(std::cout);
   std::cout << '\n';
@@ -200,6 +206,12 @@ outcome group_id(session& s, const group_arguments& arguments) {
   return report(s, *answer, cell(answer->at("exact_name")));
 }
 
+outcome group_limit(session& s, const group_arguments& arguments) {
+  const auto answer = send_quota(s, group_target(arguments.group), arguments.limits);
+  if (!answer) return raft::unexpected<failure>(answer.error());
+  return report(s, *answer, "group " + arguments.group + ": " + quota_text(*answer));
+}
+
 outcome group_remove(session& s, const group_arguments& arguments) {
   if (arguments.group.find(':') != std::string::npos) {
     const auto answer = send_removal(s, arguments.group);
@@ -294,6 +306,13 @@ void add_group_commands(CLI::App& app, command& selected) {
       "A group of a kind (KIND:KEY) is deleted at once, with the permissions that name it. If\n"
       "that is interrupted, repeat it with the exact name that the error gives. Any other group\n"
       "must no longer be registered, and every node must be running.");
+  const auto [limit, limited] = add_command(
+      *group, "limit", "override the quota that a group has from its kind", selected, group_limit);
+  limit->add_option("group", limited->group, "KIND:KEY, such as tenant:acme")->required();
+  add_quota_options(*limit, limited->limits);
+  limit->footer(
+      "A limit that is not given stays as it is, and inherit returns to that of the kind. Without\n"
+      "options, the command shows the quota.");
   add_move_command(*group, selected);
   add_call_commands(*group, selected);
   add_control_commands(*group, selected);

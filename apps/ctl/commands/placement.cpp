@@ -4,6 +4,7 @@
 
 #include "apps/ctl/commands.hpp"
 #include "apps/ctl/placement/reasons.hpp"
+#include "apps/ctl/quotas.hpp"
 #include "apps/ctl/shown_text.hpp"
 #include "apps/ctl/table.hpp"
 #include "http/wire/text_forms.hpp"
@@ -29,6 +30,7 @@ struct kind_arguments {
   std::vector<std::string> zones;
   bool one_per_zone = false;
   bool resets = false;
+  quota_arguments limits;
 };
 
 struct move_arguments {
@@ -72,6 +74,10 @@ std::string kind_placement_text(const std::string& kind, const json& wanted) {
   return "kind " + kind + ": " + (replicas == 0 ? "the usual number of" : cell(replicas)) +
          " replicas per group, " + (zones.empty() ? "in any zone" : "only in " + zones) +
          (wanted.at("one_per_zone") == true ? ", one per zone" : "");
+}
+
+std::string kind_quota_text(const std::string& kind, const json& limits) {
+  return "kind " + kind + ": each group has " + quota_text(limits);
 }
 
 void warn_if_stale(const json& shown) {
@@ -146,9 +152,13 @@ outcome show_placement(session& s, const placement_arguments& given) {
   if (s.output == output_format::json) return report(s, *shown, {});
   std::cout << settings_text(*shown) << '\n';
   for (const auto& kind : shown->value("kinds", json::array())) {
-    if (!kind.contains("placement")) continue;
-    const auto line = kind_placement_text(cell(kind.at("name")), kind.at("placement"));
-    std::cout << printable(line) << '\n';
+    const auto name = cell(kind.at("name"));
+    if (kind.contains("placement")) {
+      std::cout << printable(kind_placement_text(name, kind.at("placement"))) << '\n';
+    }
+    if (kind.contains("quota")) {
+      std::cout << printable(kind_quota_text(name, kind.at("quota"))) << '\n';
+    }
   }
   std::cout << '\n';
   print_placed_nodes(shown->at("nodes"));
@@ -214,17 +224,36 @@ outcome resume_placement(session& s, const placement_arguments& /*given*/) {
 }
 
 outcome place_kind(session& s, const kind_arguments& given) {
-  if (given.resets == (given.replicas != 0 || !given.zones.empty() || given.one_per_zone)) {
+  const bool restricts = given.replicas != 0 || !given.zones.empty() || given.one_per_zone;
+  if (restricts ? given.resets : !given.resets && given.limits.empty()) {
     return raft::unexpected<failure>(
-        {exit_usage, "give --replicas, --zones or --one-per-zone, or else --reset"});
+        {exit_usage,
+         "give --replicas, --zones or --one-per-zone, or else --reset; or give --size-max or "
+         "--write-rate-max"});
   }
-  const json body{
-      {"replicas", given.replicas}, {"zones", given.zones}, {"one_per_zone", given.one_per_zone}};
-  const auto target = "/admin/v1/kinds/" + http::percent_encode(given.kind) + "/placement";
-  const auto text = body.dump(-1, ' ', false, json::error_handler_t::replace);
-  const auto done = send_for_json(s, {"PUT", target, text, {{"Content-Type", "application/json"}}});
-  if (!done) return raft::unexpected(done.error());
-  return report(s, *done, kind_placement_text(given.kind, body));
+  const auto target = "/admin/v1/kinds/" + http::percent_encode(given.kind);
+  json shown{{"accepted", true}};
+  std::string placed;
+  if (restricts || given.resets) {
+    const json body{
+        {"replicas", given.replicas}, {"zones", given.zones}, {"one_per_zone", given.one_per_zone}};
+    const auto text = body.dump(-1, ' ', false, json::error_handler_t::replace);
+    const auto done = send_for_json(
+        s, {"PUT", target + "/placement", text, {{"Content-Type", "application/json"}}});
+    if (!done) return raft::unexpected(done.error());
+    placed = kind_placement_text(given.kind, body);
+  }
+  if (given.limits.empty()) return report(s, shown, placed);
+  const auto limits = send_quota(s, target, given.limits);
+  if (!limits) {
+    auto failed = limits.error();
+    if (!placed.empty())
+      failed.message = "the kind is placed; setting its quota: " + failed.message;
+    return raft::unexpected(failed);
+  }
+  shown["quota"] = *limits;
+  return report(s, shown,
+                (placed.empty() ? "" : placed + "; ") + kind_quota_text(given.kind, *limits));
 }
 
 outcome move_group(session& s, const move_arguments& given) {
@@ -262,8 +291,9 @@ void add_placement_commands(CLI::App& app, command& selected) {
         return ms ? std::string() : ms.error();
       });
   enable->footer("Placement cannot be disabled again. Repeat the command to change a setting.");
-  const auto [kind, wanted] = add_command(
-      *parent, "kind", "set the replicas and zones of a kind's groups", selected, place_kind);
+  const auto [kind, wanted] =
+      add_command(*parent, "kind", "set the replicas, zones and quota of a kind's groups", selected,
+                  place_kind);
   kind->add_option("kind", wanted->kind, "name of the kind")->required();
   kind->add_option("--replicas", wanted->replicas,
                    "voters per group; by default as placement enable has set")
@@ -273,7 +303,11 @@ void add_placement_commands(CLI::App& app, command& selected) {
   kind->add_flag("--one-per-zone", wanted->one_per_zone,
                  "no zone gets a second replica of a group, not even as a repair");
   kind->add_flag("--reset", wanted->resets, "place the kind like any other again");
-  kind->footer("The options replace all earlier ones of the kind. Existing groups are moved.");
+  add_quota_options(*kind, wanted->limits);
+  kind->footer(
+      "--replicas, --zones and --one-per-zone replace the kind's earlier placement as a whole, "
+      "and\n"
+      "existing groups are moved. Each limit of the quota changes alone, and needs no placement.");
   const auto [show, shown] = add_command(
       *parent, "show", "show nodes, groups and moves in progress", selected, show_placement);
   show->add_flag("--all", shown->shows_all, "list every group, even if there are over 40");

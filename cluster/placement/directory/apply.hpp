@@ -35,6 +35,7 @@ outcome apply(directory& state, const entry_stamp& entry, const activate_version
 outcome apply(directory& state, const entry_stamp& entry, const remove_app& asked);
 outcome apply(directory& state, const entry_stamp& entry, const remove_group& asked);
 outcome apply(directory& state, const entry_stamp& entry, const report_started& asked);
+outcome apply(directory& state, const entry_stamp& entry, const set_quota& asked);
 
 outcome apply(directory& state, const entry_stamp& entry, const enable_placement& asked);
 outcome apply(directory& state, const entry_stamp& entry, const set_paused& asked);

@@ -231,6 +231,16 @@ struct assign_roles {
   bool is_promotion = false;  ///< from the planner: rejected unless the nodes are still `joining`
 };
 
+// ---- from feature level 8 -----------------------------------------------------------------------
+
+/// Changes the limits that have a value, as group_catalog::set_quota() does. A group's setting is
+/// stored under its id, and ends with it.
+struct set_quota {
+  std::string kind;
+  group_id group;  ///< none: the kind itself
+  quota change;
+};
+
 /// The position of each alternative is its number in the log: only append.
 using command =
     std::variant<register_node, remove_node, set_down, set_draining, create_app, create_group,
@@ -238,6 +248,6 @@ using command =
                  set_paused, move_group, cancel_move, report_converged, confirm_deletion,
                  reset_after_rescue, recreate_shard, begin_resharding, report_built,
                  cancel_resharding, report_thawed, report_started, set_members, hold_groups,
-                 place_kind, take_over, assign_roles>;
+                 place_kind, take_over, assign_roles, set_quota>;
 
 }  // namespace troupe::placement

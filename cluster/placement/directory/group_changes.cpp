@@ -125,6 +125,7 @@ void erase_group(directory& state, group_id id) {
   auto& group = state.groups.at(id);
   end_move(state, group);
   state.group_ids.erase(group.name);
+  state.group_quotas.erase(id);
   state.groups.erase(id);
 }
 

@@ -17,6 +17,7 @@
 #include "raft/configuration.hpp"
 #include "raft/types.hpp"
 #include "raft/vote_guard.hpp"
+#include "troupe/quota.hpp"
 
 namespace troupe::placement {
 
@@ -283,6 +284,9 @@ struct directory {
   group_hold hold{};
   /// By kind; from feature level 7. Only those that restrict something.
   std::map<std::string, kind_layout> layouts{};
+  /// From feature level 8. Only those that set a limit; a group's may be quota::unlimited.
+  std::map<std::string, quota> kind_quotas{};
+  std::map<group_id, quota> group_quotas{};
 
   [[nodiscard]] bool has_members() const { return !members.voters.empty(); }
   /// False only before `take_over`: the records of fixed groups then merely describe them.

@@ -174,6 +174,12 @@ void fields(auto& f, codec::is<assign_roles> auto& m) {
   f("is_promotion", m.is_promotion);
 }
 
+void fields(auto& f, codec::is<set_quota> auto& m) {
+  f("kind", m.kind, name_rule);
+  f("group", m.group);
+  f("change", m.change);
+}
+
 void fields(auto& f, codec::is<rejection> auto& m) {
   f("code", m.code, up_to(rejection_code::target_misplaced));
   f("node", m.node);

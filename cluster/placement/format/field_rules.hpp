@@ -10,6 +10,7 @@
 #include "cluster/placement/directory/records.hpp"
 #include "codec/fields.hpp"
 #include "codec/kind_layout_fields.hpp"
+#include "codec/quota_fields.hpp"
 
 namespace troupe::placement {
 

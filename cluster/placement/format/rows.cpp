@@ -189,6 +189,7 @@ class row_scope {
   void operator()(const remove_app& asked) {
     add_app_with_shards(asked.name);
     add(row_kind::layout, asked.name);
+    add(row_kind::kind_quota, asked.name);
   }
   void operator()(const remove_group& asked) {
     add_removal(asked.group);
@@ -207,6 +208,9 @@ class row_scope {
   }
   void operator()(const hold_groups& /*asked*/) { add(row_kind::hold); }
   void operator()(const place_kind& asked) { add(row_kind::layout, asked.kind); }
+  void operator()(const set_quota& asked) {
+    asked.group.is_none() ? add(row_kind::kind_quota, asked.kind) : add_quota(asked.group);
+  }
   void operator()(const move_group& asked) { add_group(asked.group); }
   void operator()(const cancel_move& asked) { add_group(asked.group); }
   void operator()(const report_converged& asked) {
@@ -263,8 +267,10 @@ class row_scope {
   void add_node(node_id id) { keys.push_back(key_of(row_kind::node, id.value())); }
   void add_group(group_id id) { keys.push_back(key_of(row_kind::group, id.value())); }
   void add_closing(group_id id) { keys.push_back(key_of(row_kind::closing, id.value())); }
+  void add_quota(group_id id) { keys.push_back(key_of(row_kind::group_quota, id.value())); }
   void add_removal(group_id id) {
     add_group(id);
+    if (state_->group_quotas.contains(id)) add_quota(id);
     keys.push_back(key_of(row_kind::removed, id.value()));
   }
   void add_app_with_shards(const std::string& app) {
@@ -338,8 +344,8 @@ bool load_record(Map& records, const typename Map::key_type& key, std::string_vi
 
 group_id group_of(std::string_view key) {
   const auto kind = kind_of(key);
-  const bool has_id =
-      kind == row_kind::group || kind == row_kind::removed || kind == row_kind::closing;
+  const bool has_id = kind == row_kind::group || kind == row_kind::removed ||
+                      kind == row_kind::closing || kind == row_kind::group_quota;
   return group_id{has_id ? id_in(key) : 0};
 }
 
@@ -357,6 +363,10 @@ std::optional<std::string> row_at(const directory& state, std::string_view key) 
       return encode_record(lookup(state.reshardings, std::string(key.substr(1))));
     case row_kind::layout:
       return encode_record(lookup(state.layouts, std::string(key.substr(1))));
+    case row_kind::kind_quota:
+      return encode_record(lookup(state.kind_quotas, std::string(key.substr(1))));
+    case row_kind::group_quota:
+      return encode_record(lookup(state.group_quotas, group_of(key)));
     case row_kind::node:
       return encode_record(lookup(state.nodes, node_id{id_in(key)}));
     case row_kind::group:
@@ -406,6 +416,10 @@ bool load_row(directory& state, std::string_view key, std::string_view value) {
       return load_record(state.reshardings, std::string(key.substr(1)), value);
     case row_kind::layout:
       return load_record(state.layouts, std::string(key.substr(1)), value);
+    case row_kind::kind_quota:
+      return load_record(state.kind_quotas, std::string(key.substr(1)), value);
+    case row_kind::group_quota:
+      return load_record(state.group_quotas, group_of(key), value);
     case row_kind::node:
       return load_node(state, node_id{id_in(key)}, value);
     case row_kind::group:
@@ -458,6 +472,8 @@ void unload_row(directory& state, std::string_view key) {
   if (kind == row_kind::app) state.apps.erase(std::string(key.substr(1)));
   if (kind == row_kind::resharding) state.reshardings.erase(std::string(key.substr(1)));
   if (kind == row_kind::layout) state.layouts.erase(std::string(key.substr(1)));
+  if (kind == row_kind::kind_quota) state.kind_quotas.erase(std::string(key.substr(1)));
+  if (kind == row_kind::group_quota) state.group_quotas.erase(group_of(key));
   if (kind == row_kind::members) state.members = {};
   if (kind == row_kind::roles) state.roles.reset();
   if (kind == row_kind::hold) state.hold = {};

@@ -24,8 +24,10 @@ enum class row_kind : char {
   node = 'n',
   roles = 'o',
   group = 'p',
+  group_quota = 'q',
   removed = 'r',
   settings = 's',
+  kind_quota = 'u',
   last_removals = 'w',
   closing = 'x',
   layout = 'z',
@@ -34,7 +36,7 @@ enum class row_kind : char {
 inline row_kind kind_of(std::string_view key) {
   return static_cast<row_kind>(key.empty() ? '\0' : key.front());
 }
-/// None unless the row is a group, its closing record or its tombstone.
+/// None unless the row is a group, its quota, its closing record or its tombstone.
 group_id group_of(std::string_view key);
 
 /// The rows that `asked` may change, in the order in which to load them. Call it before `apply`.
