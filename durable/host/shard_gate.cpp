@@ -20,10 +20,6 @@ constexpr std::uint64_t timer_horizon_ms = 2'000;
 
 }  // namespace
 
-shared_capacity::shared_capacity(const host_services& node)
-    : effects(std::make_shared<effect_pool>()),
-      polls(std::make_shared<poll_places>(waiting_polls_max, node.client_memory)) {}
-
 shard_gate::shard_gate(std::shared_ptr<const app_definition> app, std::string group,
                        host_services node, shared_capacity shared)
     : app_(std::move(app)),
@@ -33,7 +29,6 @@ shard_gate::shard_gate(std::shared_ptr<const app_definition> app, std::string gr
       node_clock_(node_.time),
       clocks_(std::make_shared<groups::voter_clocks>(node_.facts->self, node_clock_->samples())),
       polls_(std::make_shared<waiting_polls>(
-          shared_.polls,
           [node = node_, group = group_](raft::bytes request, const auto& options, auto done) {
             node.query(group, std::move(request), options, std::move(done));
           },
@@ -115,14 +110,15 @@ std::function<void()> shard_gate::poll(const poll_query& query, const query_opti
                      groups::read_local_time().monotonic_ms, std::move(done));
 }
 
-bool shard_gate::hold_query(const raft::bytes& request, const query_options& options,
-                            completion& done) {
-  if (operation_of(request.view()) != operation::poll) return false;
-  auto decoded = decode_query(request.view());
-  const auto* const held = decoded ? std::get_if<poll_query>(&*decoded) : nullptr;
-  if (held == nullptr || !may_wait(*held)) return false;
-  poll(*held, options, std::move(done));
-  return true;
+bool shard_gate::is_wait(std::string_view query) const {
+  if (operation_of(query) != operation::poll) return false;
+  const auto decoded = decode_query(query);
+  return decoded && may_wait(std::get<poll_query>(*decoded));
+}
+
+std::function<void()> shard_gate::hold_wait(const raft::bytes& request,
+                                            const query_options& options, const completion& done) {
+  return poll(std::get<poll_query>(decode_query(request.view()).value()), options, done);
 }
 
 error shard_gate::stamp(std::vector<raft::bytes>& commands) {

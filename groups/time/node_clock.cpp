@@ -129,10 +129,13 @@ node_clock::time_point node_clock::wake_due(time_point now) {
       each.due_ms = 0;
       due.push_back(std::exchange(each.wake, nullptr));
     }
-    auto pause_ms = time_ms == 0 ? recheck_ms : clock_samples::interval_ms;
+    // A group whose other voters stay down must not make the node sample all the time.
+    line.rechecks_left = time_ms == 0 && line.rechecks_left > 0 ? line.rechecks_left - 1 : 0;
+    const bool rechecks = time_ms == 0 && (line.rechecks_left > 0 || !deadlines.empty());
+    auto pause_ms = rechecks ? recheck_ms : clock_samples::interval_ms;
     if (!deadlines.empty()) pause_ms = std::min(pause_ms, deadlines.begin()->first - time_ms);
     read_at(line, std::min(tick_at_, now + std::chrono::milliseconds(pause_ms)));
-    lacks_time = lacks_time || time_ms == 0;
+    lacks_time = lacks_time || rechecks;
   }
   const auto next = readings_.empty() ? actors::loop_actor::idle : readings_.begin()->first;
   lock.unlock();

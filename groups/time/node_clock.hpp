@@ -56,6 +56,8 @@ class node_clock : public std::enable_shared_from_this<node_clock> {
     std::size_t subscribers = 0;
     std::set<std::pair<std::uint64_t, const void*>> deadlines{};
     time_point read_at{};  ///< its key in readings_
+    /// A new one without a time is read again soon, this often, even if nothing is due.
+    std::uint64_t rechecks_left = clock_samples::interval_ms / recheck_ms;
   };
   using timeline_map = std::map<std::vector<raft::node_id>, timeline>;
 

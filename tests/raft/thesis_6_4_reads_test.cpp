@@ -278,6 +278,30 @@ TEST_CASE("6.4.1: with a lease reads are served at once, and only while it lasts
   CHECK(h.reads.size() == 2);
 }
 
+TEST_CASE("6.4.1: after a suspend only a later round gives a lease") {
+  auto h = leader_with(disk_of({1, 2, 3}), with_leases);
+  h.receive(2, 1, accepted_to(1));
+  const auto start_round = [&h] {
+    h.outbox.clear();
+    h->tick(1);
+    h.run();
+    return h.take_sent<heartbeat_request>().at(0);
+  };
+  const auto before = start_round();
+  const bool was_confirmed = GENERATE(false, true);
+  if (was_confirmed) h.receive(2, 1, answer_to(before));
+  h->end_lease();
+  if (!was_confirmed) h.receive(2, 1, answer_to(before));
+  REQUIRE(h->read(read_id{1}));
+  h.run();
+  CHECK(h.reads.empty());
+
+  h.receive(2, 1, answer_to(start_round()));
+  REQUIRE(h->read(read_id{2}));
+  h.run();
+  CHECK(h.reads.size() == 2);
+}
+
 TEST_CASE("6.4.1: a transfer revokes the lease, also when it was given up", "[trap-24]") {
   auto h = leader_with(disk_of({1, 2, 3}), with_leases);
   h.receive(2, 1, accepted_to(1));

@@ -230,6 +230,7 @@ outcome apply(directory& state, const entry_stamp& entry, const remove_app& aske
   state.apps.erase(asked.name);
   state.reshardings.erase(asked.name);
   state.layouts.erase(asked.name);
+  state.kind_quotas.erase(asked.name);
   return {};
 }
 

@@ -128,6 +128,41 @@ TEST_CASE("the directory takes over by itself only if the fixed groups have its 
   CHECK_FALSE(c.state.nodes.contains(node_id{2}));
 }
 
+TEST_CASE("the directory takes over a promotion that only the fixed groups have") {
+  corrected c;
+  auto with_orders = with_storage(3);
+  with_orders.supported["orders"] = {1, 1};
+  c.apply(placement::register_node{node_id{3}, with_orders});
+  c.may_take_over = true;
+  SECTION("a promotion") {
+    c.configurations[directory_group] = peers({1}, {2, 3});
+    c.settle();
+    REQUIRE(c.state.decides_members());
+    CHECK(c.state.members == peers({1, 2, 3}));
+    CHECK(c.state.groups.at(directory_group).desired == peers({1, 2, 3}));
+  }
+  SECTION("but not a restore that has yet to give the last vote back") {
+    c.configurations[orders] = peers({1, 2}, {3});
+    c.settle();
+    CHECK_FALSE(c.state.decides_members());
+  }
+}
+
+TEST_CASE("a fixed group that is first recorded after a removal has yet to lose that voter") {
+  corrected c;
+  c.configurations[directory_group] = c.configurations[orders] = peers({1, 2});
+  c.may_take_over = true;
+  c.settle();
+  REQUIRE(c.state.decides_members());
+  const group_id late{9};
+  const bool has_removed_voter = GENERATE(false, true);
+  c.plain[late] = "late";
+  c.configurations[late] = has_removed_voter ? peers({1, 2, 3}) : peers({1, 2});
+  c.settle();
+  CHECK(c.state.groups.at(late).desired == peers({1, 2}));
+  CHECK(c.state.groups.at(late).is_converged == !has_removed_voter);
+}
+
 TEST_CASE("a node that was skipped and has never been seen does not hold the feature level") {
   groups::peer_table table({{node_id{1}, "h:1"}, {node_id{2}, "h:2"}}, {}, node_id{1});
   CHECK(table.common_level(codec::newest_group_level) == codec::oldest_live_level);

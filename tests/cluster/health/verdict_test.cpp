@@ -1,5 +1,6 @@
 #include <functional>
 
+#include "codec/group_name.hpp"
 #include "groups/group_problem.hpp"
 #include "raft/rescue.hpp"
 #include "tests/cluster/health/surveys.hpp"
@@ -111,6 +112,18 @@ TEST_CASE("missing information is unknown, and neither healthy nor faulty") {
     cut(seen, two, three);
     CHECK_THAT(only_finding(seen), Contains("nodes 2, 3 cannot reach each other"));
   }
+}
+
+TEST_CASE("a node with only an empty kind names the directory's voters that are stopped") {
+  auto seen = healthy();
+  kill(seen, two);
+  kill(seen, three);
+  const std::string directory(codec::directory_group_name);
+  const std::vector all{one, two, three};
+  seen.placement = {.source = one, .is_current = false, .groups = {{directory, {"", all, all}}}};
+  seen.nodes[0].replicas.clear();
+  seen.nodes[0].not_ready = {directory + ": no leader"};
+  CHECK_THAT(lines_of(seen), Contains("start nodes 2, 3") && !Contains("every voter is running"));
 }
 
 TEST_CASE("removing a node is suggested only while the others have a complete copy") {
@@ -298,6 +311,7 @@ TEST_CASE("each kind of problem is reported once per group, with its remedy") {
       {"no_majority", "troupectl group keep c --node 1; or: troupectl group keep c --node 2"},
       {"replies_differ", "deterministic"},
       {"suspended", "troupectl group skip c --index 7 --term 2"},
+      {"out_of_memory", "troupectl group skip c --index 7 --term 2"},
       {"faulty_query", "with a fixed program"},
       {"data_differs", "replace the node"},
       {"stuck", "restart nodes 1, 2"},

@@ -27,4 +27,24 @@ TEST_CASE("the drain check finds missing nodes and replicas that do not fit toge
                   wait_reason::placement_paused));
 }
 
+TEST_CASE("the drain check counts on a new node that responds before the directory knows that") {
+  fixture f("aaa");
+  f.add_directory_group(ids({1, 2, 3}));
+  f.add_shards(ids({1, 2, 3}));
+  const node_id added{4};
+  f.given(register_node{added, {}});
+  auto reports = f.reports();
+  reports.nodes[added] = reports.nodes.at(node_id{1});
+  const auto obstacles = [&] {
+    return check_drain(f.state, reports, node_id{1}, f.now_ms)->obstacles;
+  };
+  CHECK(waits_for(obstacles(), wait_reason::too_few_reports));
+  CHECK_FALSE(waits_for(obstacles(), wait_reason::no_spare_node));
+
+  f.given(registration(4));
+  f.given(set_down{added});
+  for (auto& [id, report] : reports.nodes) report.unreachable.clear();
+  CHECK(obstacles().empty());
+}
+
 }  // namespace troupe::placement::testing

@@ -35,4 +35,25 @@ TEST_CASE("stored groups are ready without a new app while a node keeps the dire
   }
 }
 
+TEST_CASE("with a kind, the directory decides readiness unless a fixed group does") {
+  const scripted_group fixture;
+  const auto directory = std::make_shared<told_directory>();
+  directory->state.apps["tenant"] = {.name = "tenant", .shard_count = 0};
+  const groups::cluster_parts node{fixture.node, directory, std::make_shared<groups::app_table>()};
+  const auto orders = std::make_shared<groups::group_entry>("orders", codec::group_id_of("orders"));
+  node.groups->put(orders);
+  node.groups->put(std::make_shared<groups::group_entry>(std::string(codec::directory_group_name),
+                                                         placement::directory_group));
+  const auto needs_directory = [&node](const std::set<std::string>& dispensable) {
+    return std::ranges::contains(groups::scope_of_readiness(node, {}, dispensable).replicas,
+                                 placement::directory_group, &groups::group_entry::id);
+  };
+  CHECK_FALSE(needs_directory({}));
+  CHECK(needs_directory({"orders"}));
+  groups::group_spec stand_in;
+  stand_in.is_stand_in = true;
+  orders->describe(stand_in);
+  CHECK(needs_directory({}));
+}
+
 }  // namespace shard_readiness_test

@@ -32,35 +32,45 @@ TEST_CASE("a node samples a voter with an empty #clock request, and reads decima
     done(response{raft::bytes(std::string("1700000000000")), {}, {}});
   });
   // Node 2 is the only voter, so the reading is its sample.
-  const auto clocks = std::make_shared<groups::voter_clocks>(node_id{1});
-  clocks->set_voters({node_id{2}});
+  const auto samples = std::make_shared<groups::clock_samples>();
+  groups::voter_clocks clocks(node_id{1}, samples);
+  clocks.set_voters({node_id{2}});
   std::uint64_t time_ms = 0;
   // As in a running node, a request without a link or with a slow response gives no sample.
   REQUIRE(testing::eventually([&] {
-    groups::sample_clocks(*c.at(1).inside().others, clocks);
-    time_ms = clocks->read(groups::read_local_time(), 0).time_ms;
+    groups::sample_clocks(*c.at(1).inside().others, samples);
+    time_ms = clocks.read(groups::read_local_time(), 0).time_ms;
     return time_ms != 0;
   }));
   CHECK_FALSE(had_payload);
   constexpr std::uint64_t sent_ms = 1'700'000'000'000;
   CHECK(time_ms >= sent_ms);
-  CHECK(time_ms <= sent_ms + groups::voter_clocks::round_trip_ms_max / 2 +
-                       groups::voter_clocks::sample_age_ms_max);
+  CHECK(time_ms <=
+        sent_ms + groups::clock_samples::round_trip_ms_max / 2 + groups::clock_samples::age_ms_max);
 }
 
 TEST_CASE("a node that has cluster time gives it to a node that has none") {
   testing::cluster c(2, {});
   constexpr std::uint64_t known_ms = 1'700'000'000'000;
+  const auto now = groups::read_local_time();
+  const auto of_second = std::make_shared<groups::clock_samples>();
+  groups::voter_clocks agreed(node_id{2}, of_second);
+  agreed.set_voters({node_id{2}, node_id{3}, node_id{4}});
+  for (const auto peer : {3U, 4U}) {
+    of_second->add(node_id{peer}, known_ms, now.monotonic_ms, now.monotonic_ms);
+  }
+  REQUIRE(agreed.read(now, 0).time_ms == known_ms);
+  groups::share_cluster_time(*c.at(2).inside().others, of_second);
+  // Two clocks of three that disagree give no time by themselves.
   const auto samples = std::make_shared<groups::clock_samples>();
-  samples->known = {known_ms, groups::read_local_time().monotonic_ms};
-  groups::share_cluster_time(*c.at(2).inside().others, samples);
-  // One clock of three gives no time by itself.
-  const auto clocks = std::make_shared<groups::voter_clocks>(node_id{1});
-  clocks->set_voters({node_id{2}, node_id{3}, node_id{4}});
+  groups::voter_clocks clocks(node_id{1}, samples);
+  clocks.set_voters({node_id{2}, node_id{3}, node_id{4}});
   std::uint64_t time_ms = 0;
   REQUIRE(testing::eventually([&] {
-    groups::sample_clocks(*c.at(1).inside().others, clocks);
-    time_ms = clocks->read(groups::read_local_time(), 0).time_ms;
+    groups::sample_clocks(*c.at(1).inside().others, samples);
+    const auto at = groups::read_local_time();
+    samples->add(node_id{3}, known_ms / 2, at.monotonic_ms, at.monotonic_ms);
+    time_ms = clocks.read(at, 0).time_ms;
     return time_ms != 0;
   }));
   CHECK(time_ms / 3'600'000 == known_ms / 3'600'000);

@@ -56,16 +56,15 @@ TEST_CASE("after a restart a replica continues from the time that another has") 
   CHECK(cluster_clock().read(inputs).time_ms == true_ms);
 }
 
-TEST_CASE("two voters whose clocks disagree have no third to wait for") {
-  CHECK(cluster_clock().read({{true_ms, true_ms + hour_ms}, 2, 0, 5}).time_ms == true_ms);
+TEST_CASE("another group's time counts only between the clocks of two voters") {
+  const auto known_ms = true_ms + hour_ms;
+  CHECK(cluster_clock().read({{true_ms}, 3, 0, 0, known_ms}).time_ms == 0);
+  CHECK(cluster_clock().read({{true_ms, true_ms + 3'000}, 3, 0, 0, known_ms}).time_ms ==
+        true_ms + 3'000);
 }
 
-TEST_CASE("after a restart the only voter waits a while for the clocks of its learners") {
-  cluster_clock clock;
-  clock_inputs inputs{.wall_ms = {true_ms}, .monotonic_ms = 7, .learners = 2};
-  CHECK(clock.read(inputs).time_ms == 0);
-  inputs.monotonic_ms += learner_clock_wait_ms;
-  CHECK(clock.read(inputs).time_ms == true_ms);
+TEST_CASE("two voters whose clocks disagree have no third to wait for") {
+  CHECK(cluster_clock().read({{true_ms, true_ms + hour_ms}, 2, 0, 5}).time_ms == true_ms);
 }
 
 TEST_CASE("a single voter follows its clock and reports a jump of over an hour") {
