@@ -19,7 +19,7 @@
 //            admission limit, or the node's wait_table; each has a deadline
 //   fails    a store that fails stops the node through fatal_handler. Where only memory,
 //            descriptors or room on the disk are short, the entries come again, one at a time and
-//            with pauses, until they are applied or skipped; see apply_hold.hpp. A replica that
+//            with pauses, until they are applied or skipped; see held_entry.hpp. A replica that
 //            its apply_gate halts passes over the entries instead
 #pragma once
 

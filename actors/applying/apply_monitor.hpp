@@ -17,9 +17,9 @@
 #include <utility>
 #include <vector>
 
-#include "actors/apply_hold.hpp"
 #include "actors/applying/checkpoints.hpp"
 #include "actors/applying/fault_log.hpp"
+#include "actors/applying/held_entry.hpp"
 #include "actors/applying/processor_call.hpp"
 #include "actors/result.hpp"
 #include "persistence/apply_records.hpp"

@@ -62,8 +62,8 @@ class monitored_state final : public persistence::group_state,
     followers_may_apply_late_ = may_apply_late;
   }
 
-  /// processor::frees_space(); false while none is set, and if it throws. Any thread may call these,
-  /// and no call of the former function outlasts set_frees_space().
+  /// processor::frees_space(); false while none is set, and if it throws. Any thread may call
+  /// these, and no call of the former function outlasts set_frees_space().
   [[nodiscard]] bool frees_space(std::string_view command) const;
   void set_frees_space(std::function<bool(std::string_view)> decide) const;
   /// The keys and values that commits have put since the last call.
