@@ -1,14 +1,16 @@
 // blocking_work: threads for jobs that block: name lookups, disks, users' handlers. A thread starts
 // when a job finds none idle, and stays until stop(). Independent of what the jobs do.
 //
-// Thread-safe. Bound: jobs_max jobs, running or waiting; beyond it a job is rejected.
+// Thread-safe. Tenants take turns. Bound: jobs_max jobs, running or waiting; beyond it the tenant
+// that has the most is rejected, and beyond twice as many every tenant.
 #pragma once
 
 #include <atomic>
 #include <condition_variable>
 #include <cstddef>
-#include <deque>
+#include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <system_error>
@@ -16,6 +18,7 @@
 #include <utility>
 #include <vector>
 
+#include "actors/fair_shares.hpp"
 #include "actors/own_thread.hpp"
 #include "actors/queue_table.hpp"
 #include "persistence/thread_name.hpp"
@@ -32,9 +35,11 @@ class blocking_work {
 
   /// False if there are too many jobs, no thread can be started, or after stop(). A job must not
   /// throw. When its captures are destroyed it no longer counts, and its thread is idle.
-  [[nodiscard]] bool post(std::function<void()> job) {
+  [[nodiscard]] bool post(std::function<void()> job, std::uint64_t tenant = 0) {
     const std::lock_guard lock(guard_);
-    if (is_stopped_ || *jobs_ >= jobs_max_) return false;
+    if (is_stopped_) return false;
+    const auto jobs = jobs_->load();
+    if (jobs >= jobs_max_ && (jobs / 2 >= jobs_max_ || !shares_.gives_way_to(tenant))) return false;
     try {
       if (*jobs_ >= threads_.size() && threads_.size() < threads_max_) {
         threads_.emplace_back([this, owner = this_thread_role().owner] {
@@ -45,7 +50,8 @@ class blocking_work {
     } catch (const std::system_error&) {
       return false;
     }
-    waiting_.push_back(std::move(job));
+    waiting_.emplace(tenant, std::move(job));
+    shares_.add(tenant);
     ++*jobs_;
     changed_.notify_one();
     return true;
@@ -53,7 +59,7 @@ class blocking_work {
 
   /// Drops the jobs that wait, and waits for those that run. Not to be called by a job.
   void stop() {
-    std::deque<std::function<void()>> dropped;  // captures are destroyed without the lock
+    job_table dropped;  // captures are destroyed without the lock
     std::vector<std::jthread> joined;
     const std::lock_guard lock(guard_);
     is_stopped_ = true;
@@ -69,14 +75,21 @@ class blocking_work {
   }
 
  private:
+  /// By tenant, and then in the order of their arrival.
+  using job_table = std::multimap<std::uint64_t, std::function<void()>>;
+
   void work() {
     persistence::name_this_thread("blocking_work");  // instead of the name of the first caller
     for (;;) {
       std::unique_lock lock(guard_);
       changed_.wait(lock, [this] { return is_stopped_ || !waiting_.empty(); });
       if (is_stopped_) return;
-      const auto job = std::exchange(waiting_.front(), nullptr);
-      waiting_.pop_front();
+      auto next = waiting_.upper_bound(last_tenant_);
+      if (next == waiting_.end()) next = waiting_.begin();
+      const auto job = std::exchange(next->second, nullptr);
+      last_tenant_ = next->first;
+      waiting_.erase(next);
+      shares_.remove(last_tenant_);
       lock.unlock();
       job();
       --*jobs_;
@@ -89,7 +102,9 @@ class blocking_work {
   std::atomic<bool> is_stopped_{false};
   std::mutex guard_;
   std::condition_variable changed_;
-  std::deque<std::function<void()>> waiting_;
+  job_table waiting_;
+  fair_shares<std::uint64_t> shares_;  ///< of the jobs that wait
+  std::uint64_t last_tenant_ = 0;
   std::vector<std::jthread> threads_;
 };
 

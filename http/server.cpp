@@ -1,6 +1,5 @@
 #include "http/server.hpp"
 
-#include <algorithm>
 #include <boost/asio/io_context.hpp>
 #include <thread>
 #include <utility>
@@ -20,7 +19,6 @@
 #include "http/wire/cross_origin.hpp"
 #include "http/wire/open_port.hpp"
 #include "http/wire/session.hpp"
-#include "persistence/descriptor_share.hpp"
 
 namespace troupe::http {
 
@@ -72,9 +70,6 @@ class server::core {
       : io_(io),
         view_(view),
         shared_(std::make_shared<serving>(std::move(options))),
-        connections_max_(
-            std::min(shared_->options.connections_max,
-                     persistence::descriptor_share(persistence::descriptor_use::http_connections))),
         access_(parts.access),
         extensions_(std::make_shared<const std::vector<extension>>(parts.extensions)) {
     shared_->aside = aside_;
@@ -104,7 +99,7 @@ class server::core {
                           const auto s = serving.lock();
                           return s ? s->count() : 0;
                         },
-                        connections_max_, parts.requests, shared_->options, parts.queues});
+                        connections_max(), parts.requests, shared_->options, parts.queues});
     for (const auto& e : *extensions_) {
       if (e.add_routes) e.add_routes(shared_->routes, *door);
     }
@@ -122,10 +117,9 @@ class server::core {
       const auto why = "--context-path conflicts with the route " + *hidden + "; choose another";
       return raft::unexpected(error{error_code::invalid_argument, why, {}});
     }
-    auto opened = open_port::at(io_, {o.address, o.port, o.setting},
-                                [serving = shared_, most = connections_max_](tcp_socket socket) {
-                                  if (serving->count() < most) serve(std::move(socket), serving);
-                                });
+    auto opened = open_port::at(
+        io_, {o.address, o.port, o.setting}, shared_->slots,
+        [serving = shared_](tcp_socket socket) { serve(std::move(socket), serving); });
     if (!opened) return raft::unexpected(opened.error());
     port_ = std::move(*opened);
     return {};
@@ -155,7 +149,7 @@ class server::core {
 
   [[nodiscard]] std::uint16_t port() const { return port_ ? port_->number() : 0; }
   [[nodiscard]] std::size_t connections() const { return shared_->count(); }
-  [[nodiscard]] std::size_t connections_max() const { return connections_max_; }
+  [[nodiscard]] std::size_t connections_max() const { return shared_->slots->slots_max(); }
   [[nodiscard]] const router& routes() const { return shared_->routes; }
 
  private:
@@ -165,7 +159,6 @@ class server::core {
   const std::shared_ptr<actors::blocking_work> aside_ =
       std::make_shared<actors::blocking_work>(long_answers_made, long_answers_max);
   std::shared_ptr<serving> shared_;
-  const std::size_t connections_max_;
   access_services access_;
   const extensions_ptr extensions_;
   std::shared_ptr<open_port> port_;  ///< null until the server has started

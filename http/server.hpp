@@ -2,9 +2,9 @@
 // disks and configuration files; groups are asked through cluster_view.
 //
 // Runs on the io_context that it is given, with as many threads as call run() there: a connection
-// has a strand and no thread of its own. Bounds: connections_max connections, each with one request
-// in work; a request is at most header_bytes_max + body_bytes_max. Beyond a bound the connection is
-// answered and closed, or closed at once.
+// has a strand and no thread of its own. Bounds: connections_max connections, which tenants share
+// (actors/links/client_slots.hpp), each with one request in work; a request is at most
+// header_bytes_max + body_bytes_max. Beyond a bound the connection is answered and closed.
 #pragma once
 
 #include <chrono>

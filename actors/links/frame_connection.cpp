@@ -38,7 +38,7 @@ std::vector<boost::asio::const_buffer> buffers_of(const std::vector<std::string>
 frame_connection::frame_connection(tcp_socket socket, frame_limits limits)
     : stream_(std::move(socket)),
       silence_(stream_.get_executor()),
-      limits_(limits),
+      limits_(std::move(limits)),
       remote_(describe(stream_.socket())),
       heard_(std::chrono::steady_clock::now()) {}
 
@@ -65,11 +65,13 @@ void frame_connection::send(std::string frames) {
                     });
 }
 
-void frame_connection::send_at_once(std::string frames) {
-  boost::asio::dispatch(stream_.get_executor(),
-                        [self = shared_from_this(), frames = std::move(frames)]() mutable {
-                          self->guarded([&] { self->queue(std::move(frames)); });
-                        });
+void frame_connection::send_at_once(std::string frames, std::function<void()> taken) {
+  boost::asio::dispatch(
+      stream_.get_executor(),
+      [self = shared_from_this(), frames = std::move(frames), taken = std::move(taken)]() mutable {
+        if (taken && !self->closed_) taken();
+        self->guarded([&] { self->queue(std::move(frames)); });
+      });
 }
 
 void frame_connection::send_soon() {
@@ -94,7 +96,7 @@ void frame_connection::post(std::function<void()> work) {
 }
 
 void frame_connection::set_limits(frame_limits limits) {
-  limits_ = limits;
+  limits_ = std::move(limits);
   arriving_ = new_claim();
 }
 
@@ -254,8 +256,8 @@ void frame_connection::watch_silence() {
     // Heard of meanwhile, or given other limits: the time to close has moved.
     if (std::chrono::steady_clock::now() < self->closes_at()) return self->watch_silence();
     const bool is_held_up = self->arriving_.bytes() < self->incoming_.awaited_bytes();
-    self->finish(is_held_up && self->limits_.memory != nullptr ? "no memory for its frame"
-                                                               : "idle timeout");
+    self->finish(is_held_up && self->limits_.memory.budget != nullptr ? "no memory for its frame"
+                                                                      : "idle timeout");
   });
 }
 
@@ -263,7 +265,7 @@ void frame_connection::finish(const std::string& why) {
   if (closed_) return;
   silence_.cancel();
   // The budget is only sure to be there as long as the events are.
-  limits_.memory = nullptr;
+  limits_.memory = {};
   arriving_ = new_claim();
   {
     const std::lock_guard lock(write_guard_);

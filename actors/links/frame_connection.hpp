@@ -42,7 +42,7 @@ struct frame_limits {
   /// Closed at this time whatever arrives, unless the limits are changed before: a hello that
   /// trickles in byte by byte must not hold a connection.
   std::optional<std::chrono::steady_clock::time_point> until;
-  memory_budget* memory = nullptr;  ///< counts what arrives; null: not counted
+  memory_source memory{};  ///< counts what arrives
 };
 
 class frame_connection : public std::enable_shared_from_this<frame_connection> {
@@ -64,8 +64,9 @@ class frame_connection : public std::enable_shared_from_this<frame_connection> {
   /// connection that takes nothing is closed when too much waits.
   void send(std::string frames);
   /// The same, and before this returns where that can be: on a thread of the io_context, while no
-  /// other is at work on this connection. `drained` may then have been called, too.
-  void send_at_once(std::string frames);
+  /// other is at work on this connection. `drained` may then have been called, too. `taken` runs
+  /// on the strand before the frames are queued, so each later `drained` covers them.
+  void send_at_once(std::string frames, std::function<void()> taken = {});
   /// From any thread, with the kernel when this returns. False: frames that were given before wait,
   /// or the connection is closed; then nothing is sent. What the kernel has no room for follows.
   bool try_send(std::string_view frames);

@@ -8,10 +8,12 @@
 #include <set>
 
 #include "actors/contained.hpp"
+#include "actors/links/client_slots.hpp"
 #include "actors/links/frame_batch.hpp"
 #include "actors/links/frame_connection.hpp"
 #include "actors/links/listening.hpp"
 #include "actors/links/memory_budget.hpp"
+#include "actors/links/pending_requests.hpp"
 #include "actors/logging.hpp"
 #include "codec/address.hpp"
 #include "codec/cluster_name.hpp"
@@ -32,6 +34,8 @@ using admission = std::function<error(const codec::hello&, const std::shared_ptr
 
 constexpr std::string_view no_memory =
     "the memory limit for client requests and responses is reached";
+constexpr std::string_view no_slot =
+    "the limit of native clients is reached, and this tenant has the most connections";
 
 codec::request_reply refusal(std::uint64_t id, error_code code, std::string why) {
   codec::request_reply refused;
@@ -45,14 +49,16 @@ codec::request_reply refusal(std::uint64_t id, error_code code, std::string why)
 class session : public reply_sink, public std::enable_shared_from_this<session> {
  public:
   session(std::uint64_t arrival, tcp_socket socket, const listener_options& options,
-          std::shared_ptr<peer_service> service, admission admit)
+          std::shared_ptr<peer_service> service, admission admit, client_slots& slots)
       : number(arrival),
         connection_(std::make_shared<frame_connection>(
             std::move(socket), frame_limits{stranger_body_bytes_max, hello_timeout,
                                             std::chrono::steady_clock::now() + hello_timeout})),
         options_(options),
         service_(std::move(service)),
-        admit_(std::move(admit)) {}
+        admit_(std::move(admit)),
+        slot_(slots.open(address())),
+        pending_(options.requests_max) {}
 
   const std::uint64_t number;  ///< of all that were accepted
 
@@ -67,13 +73,20 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
           if (!self->greeted_ && self->connection_->stream().has_tls_failed()) {
             self->log_refusal(why);
           }
+          self->slot_->close();
           gone();
+          if (self->greeted_) self->service_->closed(self->number);
         },
     };
-    connection_->start(std::move(on),
-                       [tls = options_.tls](byte_stream& stream, byte_stream::ready done) {
-                         stream.accept(tls, tls_port::peers, std::move(done));
-                       });
+    slot_->give_way = [weak = weak_from_this()](shortage of) {
+      if (const auto self = weak.lock())
+        self->connection_->post([self, of] { self->give_way(of); });
+    };
+    connection_->start(std::move(on), [tls = options_.tls, slot = slot_](byte_stream& stream,
+                                                                         byte_stream::ready done) {
+      slot->set_activity(connection_activity::idle);
+      stream.accept(tls, tls_port::peers, std::move(done));
+    });
   }
 
   void close(const std::string& why) { connection_->close(why); }
@@ -84,10 +97,13 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
 
   /// From within the events of the connection.
   [[nodiscard]] bool is_client() const { return greeted_ && peer_.is_none(); }
+  [[nodiscard]] bool is_node() const { return greeted_ && !peer_.is_none(); }
 
   [[nodiscard]] const std::string* client() const override {
     return is_client() ? &user_ : nullptr;
   }
+
+  [[nodiscard]] std::uint64_t connection() const override { return number; }
 
   /// Whether a client's answer of this size may wait beside the others until it is read.
   [[nodiscard]] bool has_room_for(std::size_t answer_bytes) {
@@ -96,16 +112,42 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
     return answers_memory_.grow_to(sending_bytes_ + replies_.bytes() + answer_bytes);
   }
 
-  void reply(const codec::request_reply& r) override {
-    auto early = r.data.size() > codec::payload_bytes_max ? collect(too_large(r)) : collect(r);
-    if (!early.empty()) connection_->send_at_once(std::move(early));
+  void reply(const codec::request_reply& r) override { reply(r, false); }
+
+  /// `is_write`: it was counted in `writes_`.
+  void reply(const codec::request_reply& r, bool is_write) {
+    auto early = r.data.size() > codec::payload_bytes_max ? collect(too_large(r), is_write)
+                                                          : collect(r, is_write);
+    if (!early.empty()) connection_->send_at_once(std::move(early), [this] { --early_sends_; });
   }
 
  private:
+  [[nodiscard]] std::string address() const {
+    const auto with_port = connection_->remote();
+    return with_port.substr(0, with_port.rfind(':'));
+  }
+
+  /// A client loses its connection, but not the response to a write.
+  void give_way(shortage of) {
+    if (!peer_.is_none()) return;
+    std::unique_lock lock(replying_);
+    // Memory that is moving frees itself, and the frames behind it would get an unknown outcome.
+    const bool is_stalled = std::chrono::steady_clock::now() - moved_at_ > stalled_after;
+    if (of == shortage::memory && (!is_stalled || has_writes_)) return;
+    is_leaving_ = true;
+    if (has_writes_) return;
+    lock.unlock();
+    connection_->close("its tenant has the most connections or memory");
+  }
+
   /// Frames that are to be sent now, if any.
-  std::string collect(const codec::request_reply& r) {
+  std::string collect(const codec::request_reply& r, bool is_write) {
     std::lock_guard lock(replying_);
-    --unanswered_;
+    pending_.remove(r.id);
+    if (is_write) {
+      --writes_;
+      has_queued_result_ = true;
+    }
     if (replies_.bytes() > replies_bytes_max) {
       connection_->close("the peer is not reading its replies");
       return {};
@@ -118,12 +160,14 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
       return {};
     }
     is_sending_ = true;
+    ++early_sends_;
     return take_replies();
   }
 
   /// With the guard held. Few bytes are not counted: they are gone sooner than it is done.
   std::string take_replies() {
     auto frames = replies_.take_frames();
+    is_sending_result_ = std::exchange(has_queued_result_, false);
     sending_bytes_ = frames.size();
     answers_memory_.hold(sending_bytes_ < early_bytes ? 0 : sending_bytes_);
     return frames;
@@ -141,6 +185,7 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   }
 
   static constexpr std::chrono::milliseconds hello_timeout{5000};
+  static constexpr std::chrono::seconds stalled_after{1};
   static constexpr std::size_t replies_bytes_max = 32U << 20U;
   /// So much leaves before the rest is there: whoever asked then works beside us, not after us.
   static constexpr std::size_t early_bytes = 16U << 10U;
@@ -149,8 +194,16 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
     std::unique_lock lock(replying_);
     auto frames = take_replies();
     is_due_ = is_sending_ = !frames.empty();
+    moved_at_ = std::chrono::steady_clock::now();
+    if (has_writes_ && writes_ == 0 && !is_sending_result_ && early_sends_ == 0) {
+      has_writes_ = false;
+      slot_->set_activity(connection_activity::attached);
+    }
+    // Only once the client's last requests have been rejected, so that it knows their outcome.
+    const bool is_done = is_leaving_ && !has_writes_ && frames.empty();
     lock.unlock();
     if (!frames.empty()) connection_->send_at_once(std::move(frames));
+    if (is_done) connection_->close("its tenant has the most connections");
   }
 
   void on_frame(codec::frame_kind kind, const raft::bytes& body) {
@@ -189,8 +242,7 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
     const auto by = codec::decode_credentials(body.view());
     if (!by) return connection_->close("bad hello: " + by.error().what);
     user_ = by->user;  // used only if the check succeeds
-    const auto address = connection_->remote();
-    options_.check_client(*by, address.substr(0, address.rfind(':')),
+    options_.check_client(*by, address(),
                           [self = shared_from_this(), said = *said](const error& refused) {
                             self->connection_->post([self, said, refused] {
                               const bool names_user =
@@ -262,18 +314,25 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
     answer.message = objection.message;
     connection_->send(codec::encode_frame(codec::frame_kind::hello_reply, codec::encode(answer)));
     if (answer.code != error_code::ok) {
-      // Of clients that find no place there may be many, and they come again.
+      // Clients that find the node busy may be many, and they come again.
       if (answer.code != error_code::overloaded) log_refusal(answer.message);
       return connection_->close(answer.message);
     }
     greeted_ = true;
     peer_ = said.node;
     hello_ = said;
-    auto* const memory = peer_.is_none() ? options_.client_memory.get() : nullptr;
-    const auto body_bytes_max =
-        memory == nullptr
-            ? codec::frame_body_bytes_max
-            : std::min<std::uint64_t>(codec::frame_body_bytes_max, memory->claim_bytes_max());
+    if (is_client()) {
+      // What follows a NUL is not part of the name. Greeted clients are not a crowd of strangers.
+      slot_->set_tenant(
+          {tenant_hash(user_.substr(0, user_.find('\0'))), tenant_hash(address()) + 1});
+    } else {
+      slot_->close();
+    }
+    const auto memory = is_client() ? slot_->memory() : memory_source();
+    const auto body_bytes_max = memory.budget == nullptr
+                                    ? codec::frame_body_bytes_max
+                                    : std::min<std::uint64_t>(codec::frame_body_bytes_max,
+                                                              memory.budget->claim_bytes_max());
     answers_memory_ = memory_claim(memory);
     connection_->set_limits({static_cast<std::uint32_t>(body_bytes_max),
                              std::chrono::milliseconds(options_.silence_max_ms), std::nullopt,
@@ -375,25 +434,45 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
     if (std::any_of(arrived->begin(), arrived->end(), from_client)) {
       return connection_->close("a client sent a snapshot chunk");
     }
+    const bool has_slot = !is_client() || take_slot_for(*arrived);
     auto memory = connection_->take_memory();
-    const bool has_memory = memory.grow_to(body.size());
-    const auto room = room_for(arrived->size());
-    const auto taken = has_memory ? room : 0;
-    std::vector<codec::request> refused(
-        std::make_move_iterator(arrived->begin() + static_cast<long>(taken)),
-        std::make_move_iterator(arrived->end()));
-    arrived->resize(taken);
+    const bool has_memory = has_slot && memory.grow_to(body.size());
+    const auto refused = count(*arrived, has_memory);
     if (is_client()) refuse_questions_of_nodes(*arrived);
     if (!arrived->empty()) {
       const auto answers = answers_to(*arrived, std::move(memory));
       service_->requests(std::move(*arrived), answers);
     }
-    for (const auto& r : refused) {
-      reply(refusal(r.id, error_code::overloaded,
+    for (const auto id : refused) {
+      reply(refusal(id, error_code::overloaded,
                     has_memory ? "more than " + std::to_string(options_.requests_max) +
                                      " pending requests on one connection"
-                               : std::string(no_memory)));
+                               : std::string(has_slot ? no_memory : no_slot)));
     }
+  }
+
+  /// The connection counts for the group that it has addressed last.
+  [[nodiscard]] bool take_slot_for(const std::vector<codec::request>& asked) {
+    if (!asked.empty() && !asked.back().group.empty()) {
+      slot_->set_tenant({slot_->account, tenant_hash(asked.back().group)});
+    }
+    if (is_leaving_ || !slot_->take()) return false;
+    const std::lock_guard lock(replying_);
+    if (!is_sending_) moved_at_ = heard_at_;
+    if (!has_writes_) slot_->set_activity(connection_activity::attached);
+    return true;
+  }
+
+  /// All of them are to be answered from now on. Removes those that may not wait for it.
+  std::vector<std::uint64_t> count(std::vector<codec::request>& asked, bool has_room) {
+    std::vector<std::uint64_t> refused;
+    const std::lock_guard lock(replying_);
+    std::erase_if(asked, [&](const codec::request& r) {
+      const bool is_taken = pending_.add(r.id, r.group) && has_room;
+      if (!is_taken) refused.push_back(r.id);
+      return !is_taken;
+    });
+    return refused;
   }
 
   /// For a client there are groups only, as over HTTP.
@@ -409,18 +488,12 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   std::shared_ptr<reply_sink> answers_to(const std::vector<codec::request>& asked,
                                          memory_claim memory);
 
-  /// All of them are to be answered from now on; as many as this may wait for it.
-  std::size_t room_for(std::size_t arrived) {
-    std::lock_guard lock(replying_);
-    const auto room = options_.requests_max - std::min(unanswered_, options_.requests_max);
-    unanswered_ += arrived;
-    return std::min(room, arrived);
-  }
-
   std::shared_ptr<frame_connection> connection_;
   const listener_options& options_;
   std::shared_ptr<peer_service> service_;
   admission admit_;
+  const std::shared_ptr<client_slot> slot_;  ///< a node closes it with its hello
+  bool is_leaving_ = false;                  ///< it has lost its slot
   bool has_spoken_ = false;  ///< nothing more is decoded until it is greeted
   bool greeted_ = false;
   /// Of the reply to the hello. An earlier protocol gets a rejection in the form that it reads.
@@ -436,7 +509,14 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   frame_batch replies_{codec::frame_kind::replies};
   bool is_due_ = false;      ///< `drained` will be called
   bool is_sending_ = false;  ///< frames are with the connection
-  std::size_t unanswered_ = 0;
+  pending_requests pending_;
+  std::size_t writes_ = 0;           ///< of a client, without a reply
+  bool has_queued_result_ = false;   ///< `replies_` has the reply to one
+  bool is_sending_result_ = false;   ///< the connection has
+  bool has_writes_ = false;          ///< any of these three
+  std::atomic<int> early_sends_{0};  ///< frames on their way from another thread to the connection
+  /// When a frame of requests last arrived while the client was reading, or replies left.
+  std::chrono::steady_clock::time_point moved_at_ = std::chrono::steady_clock::now();
   std::size_t sending_bytes_ = 0;  ///< with the connection, which may not have sent them yet
   memory_claim answers_memory_;
 };
@@ -444,31 +524,48 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
 // Where the answers to one frame of a client go: the frame counts until the last is there.
 class client_frame_sink : public reply_sink {
  public:
-  client_frame_sink(std::shared_ptr<session> to, memory_claim memory, bool are_reads)
-      : to_(std::move(to)), memory_(std::move(memory)), are_reads_(are_reads) {}
+  /// `reads`: the sorted IDs of the requests that change nothing.
+  client_frame_sink(std::shared_ptr<session> to, memory_claim memory,
+                    std::vector<std::uint64_t> reads)
+      : to_(std::move(to)), memory_(std::move(memory)), reads_(std::move(reads)) {}
 
   void reply(const codec::request_reply& r) override {
+    const bool is_read = std::ranges::binary_search(reads_, r.id);
     // Only of what changed nothing may it be said that nothing was done.
-    if (are_reads_ && !to_->has_room_for(r.data.size())) {
+    if (is_read && !to_->has_room_for(r.data.size())) {
       return to_->reply(refusal(r.id, error_code::overloaded, std::string(no_memory)));
     }
-    to_->reply(r);
+    to_->reply(r, !is_read);
   }
   [[nodiscard]] const std::string* client() const override { return to_->client(); }
+  [[nodiscard]] std::uint64_t connection() const override { return to_->connection(); }
 
  private:
   std::shared_ptr<session> to_;
   memory_claim memory_;
-  bool are_reads_;
+  std::vector<std::uint64_t> reads_;
 };
 
 std::shared_ptr<reply_sink> session::answers_to(const std::vector<codec::request>& asked,
                                                 memory_claim memory) {
   if (!is_client()) return shared_from_this();
-  const bool are_reads = std::all_of(asked.begin(), asked.end(), [](const codec::request& r) {
-    return r.kind == codec::request_kind::query || r.kind == codec::request_kind::query_local;
-  });
-  return std::make_shared<client_frame_sink>(shared_from_this(), std::move(memory), are_reads);
+  std::vector<std::uint64_t> reads;
+  for (const auto& r : asked) {
+    if (r.kind == codec::request_kind::query || r.kind == codec::request_kind::query_local) {
+      reads.push_back(r.id);
+    }
+  }
+  std::ranges::sort(reads);
+  // As the sink will see them, even if the client has used an ID twice.
+  const auto writes = std::ranges::count_if(
+      asked, [&reads](const auto& r) { return !std::ranges::binary_search(reads, r.id); });
+  if (writes > 0) {
+    const std::lock_guard lock(replying_);
+    writes_ += static_cast<std::size_t>(writes);
+    if (!std::exchange(has_writes_, true)) slot_->set_activity(connection_activity::writing);
+  }
+  return std::make_shared<client_frame_sink>(shared_from_this(), std::move(memory),
+                                             std::move(reads));
 }
 
 }  // namespace
@@ -485,6 +582,9 @@ class peer_listener::acceptor : public std::enable_shared_from_this<acceptor> {
         clients_max_(std::min(
             options_.clients_max,
             connections_max_ - std::min(listener_options::members_room_max, connections_max_ / 4))),
+        slots_(std::make_shared<client_slots>(
+            client_slots::limits{"native clients", clients_max_, connections_max_ - clients_max_},
+            options_.client_memory)),
         service_(std::move(service)) {}
 
   std::string start() {
@@ -517,7 +617,6 @@ class peer_listener::acceptor : public std::enable_shared_from_this<acceptor> {
       std::lock_guard lock(guard_);
       stopped_ = true;
       open.swap(sessions_);
-      newcomers_.clear();
       boost::system::error_code ignored;
       for (auto& socket : sockets_) socket.close(ignored);
     }
@@ -525,9 +624,16 @@ class peer_listener::acceptor : public std::enable_shared_from_this<acceptor> {
   }
 
  private:
+  void accept_after(std::chrono::milliseconds time, tcp::acceptor& from) {
+    const auto pause = std::make_shared<boost::asio::steady_timer>(io_, time);
+    pause->async_wait([self = shared_from_this(), pause, &from](auto) { self->accept_next(from); });
+  }
+
   void accept_next(tcp::acceptor& from) {
+    const bool has_room = slots_->make_room();
     std::lock_guard lock(guard_);
     if (stopped_) return;
+    if (!has_room) return accept_after(client_slots::pause, from);
     auto socket = std::make_shared<tcp_socket>(boost::asio::make_strand(io_));
     from.async_accept(*socket, [self = shared_from_this(), socket, &from](auto failed) {
       self->on_accept(failed, std::move(*socket), from);
@@ -539,55 +645,43 @@ class peer_listener::acceptor : public std::enable_shared_from_this<acceptor> {
     if (failed) {
       // Out of descriptors, most likely: spinning on it would not bring them back.
       log_warning("accepting a connection failed: {}", failed.message());
-      const auto pause =
-          std::make_shared<boost::asio::steady_timer>(io_, std::chrono::milliseconds(100));
-      return pause->async_wait(
-          [self = shared_from_this(), pause, &from](auto) { self->accept_next(from); });
+      return accept_after(std::chrono::milliseconds(100), from);
     }
     contained("a new connection", [&] { welcome(std::move(socket)); });
     accept_next(from);
   }
 
   void welcome(tcp_socket socket) {
-    const auto fresh =
-        std::make_shared<session>(arrivals_++, std::move(socket), options_, service_,
-                                  [self = shared_from_this()](const auto& said, const auto& from) {
-                                    return self->admit(said, from);
-                                  });
-    std::shared_ptr<session> displaced;
+    const auto fresh = std::make_shared<session>(
+        ++arrivals_, std::move(socket), options_, service_,
+        [self = shared_from_this()](const auto& said, const auto& from) {
+          return self->admit(said, from);
+        },
+        *slots_);
     {
       std::lock_guard lock(guard_);
       if (stopped_) return;
-      if (sessions_.size() >= connections_max_) {
-        if (newcomers_.empty()) return;
-        displaced = newcomers_.begin()->second;
-        forget(displaced);
-      }
       sessions_.insert(fresh);
-      newcomers_.emplace(fresh->number, fresh);
     }
-    if (displaced) displaced->close("no hello received, and the connection slot is needed");
     std::weak_ptr<session> who = fresh;
     fresh->start([self = shared_from_this(), who] {
       std::lock_guard lock(self->guard_);
       const auto gone = who.lock();
       if (!gone) return;
-      self->forget(gone);
+      self->sessions_.erase(gone);
       if (gone->is_client()) --*self->clients_;
+      if (gone->is_node()) --self->nodes_;
     });
-  }
-
-  /// With the guard held.
-  void forget(const std::shared_ptr<session>& gone) {
-    newcomers_.erase(gone->number);
-    sessions_.erase(gone);
   }
 
   /// A node that started again replaces its older connection; what is left of an earlier start of
   /// it is refused. Starts are counted in the data directory: one that is new, or was put back, has
   /// a lower count, and nobody else is connected then.
   error admit(const codec::hello& said, const std::shared_ptr<session>& from) {
-    if (said.node.is_none()) return admit_client(*from);
+    if (said.node.is_none()) {
+      ++*clients_;
+      return {};
+    }
     if (auto stale = refuse_earlier_start(said); stale.code != error_code::ok) {
       service_->refused(said, stale.message);
       return stale;
@@ -600,7 +694,11 @@ class peer_listener::acceptor : public std::enable_shared_from_this<acceptor> {
       const auto running = last.connection.lock();
       const bool is_same_start = said.incarnation == last.said.incarnation &&
                                  said.birth == last.said.birth && said.address == last.said.address;
-      if (newcomers_.erase(from->number) == 0) return no_place();
+      // Nodes have their own slots, and may also use those that clients leave free.
+      if (nodes_ >= listener_options::members_room_max && sessions_.size() > connections_max_) {
+        return {error_code::overloaded, "too many connections of nodes are open", {}};
+      }
+      ++nodes_;
       if (!is_same_start) replaced = running;
       last = {from, said};
     }
@@ -626,28 +724,6 @@ class peer_listener::acceptor : public std::enable_shared_from_this<acceptor> {
             {}};
   }
 
-  error admit_client(const session& from) {
-    std::lock_guard lock(guard_);
-    if (*clients_ >= clients_max_) {
-      const auto now = std::chrono::steady_clock::now();
-      if (now >= complains_at_) {
-        log_warning("the limit of {} native clients is reached; rejecting new connections",
-                    clients_->load());
-        complains_at_ = now + complaint_interval;
-      }
-      return no_place();
-    }
-    if (newcomers_.erase(from.number) == 0) return no_place();
-    ++*clients_;
-    return {};
-  }
-
-  [[nodiscard]] error no_place() const {
-    return {error_code::overloaded,
-            "at most " + std::to_string(clients_max_) + " clients may connect to this node",
-            {}};
-  }
-
   struct last_start {
     std::weak_ptr<session> connection;
     codec::hello said;
@@ -668,21 +744,19 @@ class peer_listener::acceptor : public std::enable_shared_from_this<acceptor> {
   }
 
   static constexpr std::chrono::seconds review_after{1};
-  static constexpr std::chrono::minutes complaint_interval{1};
 
   boost::asio::io_context& io_;
   listening_sockets sockets_;  ///< constant once accepting has begun
   const listener_options options_;
   const std::size_t connections_max_;
   const std::size_t clients_max_;
+  const std::shared_ptr<client_slots> slots_;
   std::shared_ptr<peer_service> service_;
   std::atomic<std::uint64_t> arrivals_ = 0;
   std::mutex guard_;
   std::set<std::shared_ptr<session>> sessions_;
-  /// Those that have not said hello, the oldest first.
-  std::map<std::uint64_t, std::shared_ptr<session>> newcomers_;
+  std::size_t nodes_ = 0;  ///< connections of nodes
   const queue_length clients_ = options_.queues->add("native_clients", clients_max_);
-  std::chrono::steady_clock::time_point complains_at_;
   std::map<raft::node_id, last_start> last_starts_;  ///< of members only
   bool stopped_ = false;
 };

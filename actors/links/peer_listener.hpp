@@ -2,9 +2,9 @@
 // hello, and hands on what they send. Knows nothing of groups' actors; a peer_service takes it from
 // here. Garbage closes the connection and changes nothing.
 //
-// Clients cannot keep nodes out: their number has a limit of its own, and whoever has not said
-// hello makes room when all places are taken. Nor can they fill the memory: what they send, and
-// what is answered and not read, counts in a budget; beyond it requests are `overloaded`.
+// Clients cannot keep nodes out, because a node needs none of their slots (client_slots.hpp). Nor
+// can they fill the memory: what they send, and what is answered and not read, counts in a budget.
+// Beyond either limit the tenant that has the most gives way, or its requests are `overloaded`.
 #pragma once
 
 #include <boost/asio/io_context.hpp>
@@ -38,6 +38,8 @@ class reply_sink {
   virtual void reply(const codec::request_reply& r) = 0;
   /// Null for a node. For a client, the name that it signed in with, which may be empty.
   [[nodiscard]] virtual const std::string* client() const { return nullptr; }
+  /// Not 0, and unique among the listener's connections; see peer_service::closed().
+  [[nodiscard]] virtual std::uint64_t connection() const { return 0; }
 };
 
 /// What a node does with what arrives. Called from I/O threads; must not block.
@@ -62,6 +64,8 @@ class peer_service {
   /// What one frame brought. Each request is answered exactly once through `sink`.
   virtual void requests(std::vector<codec::request> arrived,
                         const std::shared_ptr<reply_sink>& sink) = 0;
+  /// Called once, without locks, after the last requests() of this reply_sink::connection().
+  virtual void closed(std::uint64_t /*connection*/) {}
 };
 
 /// Whether a client at this address is who it says, and may come. `done` is called once, from any
@@ -80,12 +84,13 @@ struct listener_options {
   std::function<codec::group_level()> level{};
   /// Of nodes and clients; never more than persistence/descriptor_share.hpp allows.
   std::size_t connections_max = 4096;
-  /// Of clients alone.
+  /// Of clients that have sent a request.
   std::size_t clients_max = 4096;
   client_check check_client;                     ///< empty: every client may come
   std::shared_ptr<memory_budget> client_memory;  ///< null: not counted
-  std::size_t requests_max = 16384;              ///< unanswered of one connection; more are refused
-  std::uint32_t silence_max_ms = 60'000;         ///< clients ping more often than that
+  /// Unanswered of one connection. Beyond it, those of the group that has the most are refused.
+  std::size_t requests_max = 16384;
+  std::uint32_t silence_max_ms = 60'000;  ///< clients ping more often than that
   /// A node that was heard within this time runs: a connection from an earlier start is refused.
   std::uint32_t member_silence_max_ms = 1'000;
   tls_ptr tls{};  ///< null: no TLS

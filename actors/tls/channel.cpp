@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <array>
 #include <boost/asio/error.hpp>
+#include <boost/asio/ip/tcp.hpp>
 #include <cerrno>
 #include <utility>
 #include <vector>
@@ -15,6 +16,16 @@
 
 namespace troupe::actors {
 namespace {
+
+/// Empty if the connection has ended.
+std::string remote_address_of(int descriptor) {
+  boost::asio::ip::tcp::endpoint remote;
+  auto size = static_cast<socklen_t>(remote.capacity());
+  if (::getpeername(descriptor, remote.data(), &size) != 0 || remote.data()->sa_family == AF_UNIX) {
+    return {};
+  }
+  return remote.address().to_string();
+}
 
 /// Positive values are OpenSSL's reason codes and our own; negative ones are certificate
 /// verification errors.
@@ -113,7 +124,8 @@ tls_channel::tls_channel(const tls_context& context, int descriptor, tls_port po
   // Unknown peers that keep all slots busy must not lock out a member.
   const auto stall_timeout =
       port == tls_port::peers ? std::chrono::seconds{0} : handshakes::stalled_after;
-  if (!counted_in_->begin(descriptor, handshakes::clock::now(), stall_timeout)) {
+  if (!counted_in_->begin(descriptor, handshakes::clock::now(), stall_timeout,
+                          remote_address_of(descriptor))) {
     final_ = tls_category::of(tls_category::crowded);
     return;
   }

@@ -72,9 +72,10 @@ class running_batch : public std::enable_shared_from_this<running_batch> {
     if (auto* const counted = dynamic_cast<counts_twice*>(whole_.get())) {
       tally_ = counted->take_tally();
     }
-    if (paced_ != nullptr) budget_ = paced_->budget();
-    unsent_memory_ = actors::memory_claim(budget_);
-    streams_memory_ = actors::memory_claim(budget_);
+    const auto memory = paced_ != nullptr ? paced_->memory() : actors::memory_source();
+    budget_ = memory.budget;
+    unsent_memory_ = actors::memory_claim(memory);
+    streams_memory_ = actors::memory_claim(memory);
   }
 
   [[nodiscard]] exchange& whole() const { return *whole_; }
@@ -348,6 +349,7 @@ class line_exchange final : public batched_call,
     explicit watch_output(line_exchange& line) : line_(line) {}
 
     bool reserve(std::size_t bytes) override { return line_.batch_->reserve(bytes); }
+    [[nodiscard]] std::uint64_t tenant() const override { return line_.batch_->paced()->tenant(); }
     turn_queue& turns() override { return line_.batch_->paced()->turns(); }
     void post_after(std::chrono::milliseconds pause, std::function<void()> work) override {
       line_.batch_->paced()->post_after(pause, [line = line_.shared_from_this(),

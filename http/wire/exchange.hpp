@@ -56,6 +56,8 @@ struct response {
   std::string body;
   std::string content_type;  ///< no header when empty
   std::vector<std::pair<std::string, std::string>> headers;
+  /// The caller has exceeded its own limit, so the metrics count no failure of the server.
+  bool is_over_quota = false;
 };
 
 /// Held by the handler until it has answered. One that is dropped without an answer is answered
@@ -84,6 +86,10 @@ class exchange {
   virtual std::shared_ptr<void> mark_connection(const std::shared_ptr<void>& /*mark*/) {
     return {};
   }
+
+  /// Called on the connection's strand, between the gate and the handler. False: its tenant may not
+  /// have another connection, and the request has been answered.
+  [[nodiscard]] virtual bool take_slot() { return true; }
 
   /// Where the answer is to be counted; told before the handler runs.
   virtual void count_in(route_tally& tally) { static_cast<void>(tally); }

@@ -33,12 +33,17 @@ std::string reason_of(const actors::not_listening& failed, const open_port::plac
 
 }  // namespace
 
-open_port::open_port(boost::asio::io_context& io, taker take)
-    : io_(io), strand_(boost::asio::make_strand(io)), take_(std::move(take)) {}
+open_port::open_port(boost::asio::io_context& io, std::shared_ptr<actors::client_slots> slots,
+                     taker take)
+    : io_(io),
+      strand_(boost::asio::make_strand(io)),
+      slots_(std::move(slots)),
+      take_(std::move(take)) {}
 
-raft::expected<std::shared_ptr<open_port>, error> open_port::at(boost::asio::io_context& io,
-                                                                const place& where, taker take) {
-  const std::shared_ptr<open_port> p(new open_port(io, std::move(take)));
+raft::expected<std::shared_ptr<open_port>, error> open_port::at(
+    boost::asio::io_context& io, const place& where, std::shared_ptr<actors::client_slots> slots,
+    taker take) {
+  const std::shared_ptr<open_port> p(new open_port(io, std::move(slots), std::move(take)));
   auto opened = actors::listen_everywhere(p->strand_, where.host, where.port);
   if (!opened) {
     const auto setting =
@@ -65,6 +70,7 @@ void open_port::close(std::function<void()> then) {
 
 void open_port::accept(boost::asio::ip::tcp::acceptor& from) {
   if (is_closed_) return;
+  if (!slots_->make_room()) return accept_after(actors::client_slots::pause, from);
   auto& loop = actors::client_loop_for(io_, accepts_++);
   const auto socket = std::make_shared<tcp_socket>(boost::asio::make_strand(loop.get_executor()));
   from.async_accept(*socket,
@@ -80,7 +86,11 @@ void open_port::accepted(boost::system::error_code failure, tcp_socket socket,
     take_(std::move(socket));
     return accept(from);
   }
-  const auto pause = std::make_shared<boost::asio::steady_timer>(strand_, accept_pause);
+  accept_after(accept_pause, from);
+}
+
+void open_port::accept_after(std::chrono::milliseconds time, boost::asio::ip::tcp::acceptor& from) {
+  const auto pause = std::make_shared<boost::asio::steady_timer>(strand_, time);
   pause->async_wait(
       [self = shared_from_this(), pause, &from](boost::system::error_code) { self->accept(from); });
 }

@@ -8,12 +8,14 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/strand.hpp>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
 
+#include "actors/links/client_slots.hpp"
 #include "actors/links/listening.hpp"
 #include "actors/tls/byte_stream.hpp"
 #include "raft/expected.hpp"
@@ -34,22 +36,25 @@ class open_port : public std::enable_shared_from_this<open_port> {
   using taker = std::function<void(tcp_socket)>;
 
   /// Binds and listens. The error names the setting, its value and what to do. `io` must outlive
-  /// it.
-  static raft::expected<std::shared_ptr<open_port>, error> at(boost::asio::io_context& io,
-                                                              const place& where, taker take);
+  /// it. The port accepts only while `slots` has room, and `take` must open one of them.
+  static raft::expected<std::shared_ptr<open_port>, error> at(
+      boost::asio::io_context& io, const place& where, std::shared_ptr<actors::client_slots> slots,
+      taker take);
 
   /// No connection is accepted once `then` runs, on the port's strand. Thread-safe.
   void close(std::function<void()> then = {});
   [[nodiscard]] std::uint16_t number() const { return number_; }
 
  private:
-  open_port(boost::asio::io_context& io, taker take);
+  open_port(boost::asio::io_context& io, std::shared_ptr<actors::client_slots> slots, taker take);
+  void accept_after(std::chrono::milliseconds time, boost::asio::ip::tcp::acceptor& from);
   void accept(boost::asio::ip::tcp::acceptor& from);
   void accepted(boost::system::error_code failure, tcp_socket socket,
                 boost::asio::ip::tcp::acceptor& from);
 
   boost::asio::io_context& io_;
   boost::asio::strand<boost::asio::io_context::executor_type> strand_;
+  const std::shared_ptr<actors::client_slots> slots_;
   const taker take_;
   actors::listening_sockets sockets_;  ///< used on the strand once the port is open
   std::uint16_t number_ = 0;

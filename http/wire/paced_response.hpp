@@ -4,13 +4,11 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 
+#include "actors/links/memory_budget.hpp"
 #include "http/wire/turn_queue.hpp"
-
-namespace troupe::actors {
-class memory_budget;
-}
 
 namespace troupe::http {
 
@@ -24,8 +22,10 @@ class paced_response {
 
   /// Claims memory for the body of the next response or part, until that is written.
   [[nodiscard]] virtual bool reserve(std::size_t bytes) = 0;
-  /// For a handler that keeps claims of its own. Null if there is no limit.
-  [[nodiscard]] virtual actors::memory_budget* budget() const { return nullptr; }
+  /// For a handler that keeps claims of its own.
+  [[nodiscard]] virtual actors::memory_source memory() const { return {}; }
+  /// For turns(). From any thread.
+  [[nodiscard]] virtual std::uint64_t tenant() const { return 0; }
   /// True once the server wants all responses to end.
   [[nodiscard]] virtual bool is_stopping() const { return false; }
   /// Like exchange::post(), after a pause.

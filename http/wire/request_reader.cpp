@@ -35,12 +35,13 @@ std::string tidy(std::string_view path) {
 }  // namespace
 
 request_reader::request_reader(std::uint32_t header_bytes_max, std::uint64_t body_bytes_max,
-                               std::string_view remote, actors::memory_budget* memory,
+                               std::string_view remote, const actors::memory_source& memory,
                                const context_path* context)
     : context_(context),
       memory_(memory),
-      body_bytes_max_(memory == nullptr ? body_bytes_max
-                                        : std::min(body_bytes_max, memory->claim_bytes_max())) {
+      body_bytes_max_(memory.budget == nullptr
+                          ? body_bytes_max
+                          : std::min(body_bytes_max, memory.budget->claim_bytes_max())) {
   header_limit(header_bytes_max);
   body_limit(body_bytes_max_);
   request_.remote = remote;

@@ -29,7 +29,7 @@ class request_reader final : public boost::beast::http::basic_parser<true> {
   /// `remote` must outlive the reader, and so must `memory`; without one the body is not counted.
   /// `context`, if given, maps the path and must outlive the reader too.
   request_reader(std::uint32_t header_bytes_max, std::uint64_t body_bytes_max,
-                 std::string_view remote, actors::memory_budget* memory = nullptr,
+                 std::string_view remote, const actors::memory_source& memory = {},
                  const context_path* context = nullptr);
 
   /// To be asked once the header is there: whether there is room for the body as it was announced.

@@ -114,6 +114,7 @@ void router::route(const exchange_ptr& call) const {
     if (e.method == r.method || (r.method == "HEAD" && e.method == "GET")) {
       if (counts_) call->count_in(*e.tally);
       const auto pass = [call, &handle = e.handle, captured] {
+        if (!call->take_slot()) return;
         if (auto decoded = percent_decode(captured)) return handle(call, std::move(*decoded));
         call->respond(invalid_argument("path: a '%' is not followed by two hexadecimal digits"));
       };

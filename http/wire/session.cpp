@@ -27,11 +27,13 @@
 #include "http/wire/request_counts.hpp"
 #include "http/wire/request_notes.hpp"
 #include "http/wire/request_reader.hpp"
+#include "http/wire/request_subject.hpp"
 #include "http/wire/request_trace.hpp"
 #include "http/wire/response_head.hpp"
 #include "http/wire/server_sent_events.hpp"
 #include "http/wire/streamed_response.hpp"
 #include "http/wire/text_forms.hpp"
+#include "persistence/descriptor_share.hpp"
 
 namespace troupe::http {
 
@@ -40,6 +42,7 @@ namespace {
 namespace asio = boost::asio;
 namespace beast = boost::beast;
 namespace bhttp = boost::beast::http;
+using actors::connection_activity;
 using boost::system::error_code;
 
 /// Room for the first bytes of a request: all that an idle connection holds.
@@ -80,6 +83,21 @@ response no_room() {
       {troupe::error_code::overloaded, "the client memory budget is exhausted; try again", {}});
 }
 
+response no_slot() {
+  return answer_of({troupe::error_code::overloaded,
+                    "the limit of HTTP connections is reached, and this tenant has the most; "
+                    "try again with fewer",
+                    {}});
+}
+
+std::shared_ptr<actors::client_slots> slots_for(const server_options& o) {
+  const auto files = persistence::descriptor_share(persistence::descriptor_use::http_connections);
+  const auto most = std::min(o.connections_max, files);
+  return std::make_shared<actors::client_slots>(
+      actors::client_slots::limits{"HTTP connections", most, actors::spare_slots_for(most, files)},
+      o.client_memory);
+}
+
 /// RFC 7230 §4.1: puts the body's size before it, and a line ending after it.
 void frame_chunk(std::string& head, std::string& body) {
   if (body.empty()) return;
@@ -97,12 +115,19 @@ class session final : public connection, public std::enable_shared_from_this<ses
       : stream_(std::move(socket)),
         deadline_(stream_.get_executor()),
         shared_(std::move(shared)),
-        out_memory_(shared_->options.client_memory.get()) {}
-  ~session() override { shared_->removed(id_); }
+        remote_(address_of(stream_.socket())),
+        slot_(shared_->slots->open(remote_)),
+        out_memory_(slot_->memory()) {}
+  ~session() override {
+    slot_->close();
+    shared_->removed(id_);
+  }
 
   void start() {
     id_ = shared_->added(shared_from_this());
-    remote_ = address_of(stream_.socket());
+    slot_->give_way = [weak = weak_from_this()](actors::shortage of) {
+      if (const auto self = weak.lock()) self->on_strand([s = self.get(), of] { s->give_way(of); });
+    };
     on_strand([this] { shared_->options.tls ? accept_tls() : await_request(); });
   }
 
@@ -158,10 +183,13 @@ class session final : public connection, public std::enable_shared_from_this<ses
   void accept_tls() {
     if (closed_) return;
     expires_after(shared_->options.header_timeout);
+    is_shaking_hands_ = true;
+    slot_->set_activity(connection_activity::idle);
     stream_.accept(shared_->options.tls, actors::tls_port::http, then(&session::accepted));
   }
 
   void accepted(error_code failure, std::size_t) {
+    is_shaking_hands_ = false;
     if (actors::is_tls_failure(failure)) log_refusal(failure.message());
     if (failure) return finish();
     const bool needs_tls = actors::is_at_least(shared_->options.tls, actors::tls_mode::all);
@@ -177,6 +205,8 @@ class session final : public connection, public std::enable_shared_from_this<ses
   // Idle → first bytes → header → body → handler → answer → idle.
   void await_request() {
     if (closed_) return;
+    // A mark stands for state that ends with the connection.
+    slot_->set_activity(mark_ ? connection_activity::attached : connection_activity::idle);
     // The next request is there already. Not from within this one's answer: there may be many.
     if (buffer_.size() > 0) return on_strand([this] { read_on(); });
     if (buffer_.capacity() > first_read_bytes) buffer_.shrink_to_fit();
@@ -190,6 +220,7 @@ class session final : public connection, public std::enable_shared_from_this<ses
 
   void received(error_code failure, std::size_t bytes) {
     if (failure) return finish();
+    if (is_lingering_) return drain({}, 0);
     buffer_.commit(bytes);
     read_on();
   }
@@ -201,7 +232,7 @@ class session final : public connection, public std::enable_shared_from_this<ses
       allowed_origin_ = {};
       const auto& o = shared_->options;
       reader_ = std::make_unique<request_reader>(o.header_bytes_max, o.body_bytes_max, remote_,
-                                                 o.client_memory.get(), &shared_->context);
+                                                 slot_->memory(), &shared_->context);
       expires_after(o.header_timeout);
     }
     if (reader_->is_header_done()) return read_body();
@@ -217,6 +248,8 @@ class session final : public connection, public std::enable_shared_from_this<ses
     if (auto wrong = refuse_header(reader_->request(), reader_->version())) {
       return refuse(std::move(*wrong));
     }
+    slot_->set_tenant({slot_->account, subject_of(reader_->request())});
+    slot_->activity = connection_activity::waiting;
     reader_->is_done() ? dispatch() : header_read();
   }
 
@@ -235,10 +268,12 @@ class session final : public connection, public std::enable_shared_from_this<ses
     if (reader_->version() == 10 || !reader_->request().header("Expect")) return read_body();
     // The client waits for it before it sends the body.
     static constexpr std::string_view go_on = "HTTP/1.1 100 Continue\r\n\r\n";
+    is_writing_ = true;
     stream_.async_write({asio::buffer(go_on)}, then(&session::told_to_go_on));
   }
 
   void told_to_go_on(error_code failure, std::size_t) {
+    is_writing_ = false;
     if (failure) return finish();
     read_body();
   }
@@ -256,6 +291,8 @@ class session final : public connection, public std::enable_shared_from_this<ses
     read(std::clamp<std::uint64_t>(left, first_read_bytes, read_bytes_max));
   }
 
+  [[nodiscard]] bool take_slot(const exchange& call);
+  void give_way(actors::shortage of);
   void refuse(error_code failure);
   void refuse(response why);
   void dispatch();
@@ -271,13 +308,21 @@ class session final : public connection, public std::enable_shared_from_this<ses
     out_head_ = std::string();
     out_body_ = std::string();
     out_memory_.hold(0);
+    is_writing_ = false;
+    may_have_written_ = false;
     owe(false);
-    if (failure) return finish();
+    if (failure || (is_leaving_ && !stream_.has_more())) return finish();
     if (keep_alive_) return await_request();
-    stream_.end_writing();
+    linger();
     buffer_.clear();
-    expires_after(linger_time);
     drain({}, 0);
+  }
+
+  void linger() {
+    is_lingering_ = true;
+    slot_->set_activity(connection_activity::idle);
+    stream_.end_writing();
+    expires_after(linger_time);
   }
 
   void drain(error_code failure, std::size_t) {
@@ -289,6 +334,8 @@ class session final : public connection, public std::enable_shared_from_this<ses
     closed_ = true;
     owe(false);
     stream_.close();
+    slot_->close();
+    shared_->removed(id_);
     deadline_.cancel();
     mark_.reset();
     hung_up();
@@ -297,6 +344,10 @@ class session final : public connection, public std::enable_shared_from_this<ses
   void watch(std::function<void()> gone) {
     gone_ = std::move(gone);
     if (closed_) return hung_up();
+    // A batch or a worker's exchange can last for long, and its client knows how to repeat it.
+    if (may_have_written_) slot_->activity = connection_activity::attached;
+    is_open_ended_ = true;
+    if (is_leaving_) return on_strand([this] { give_way(actors::shortage::slots); });
     stream_.wait_to_read([self = shared_from_this(), call = calls_](error_code) {
       if (self->calls_ != call) return;
       if (self->stream_.has_ended()) return self->hung_up();
@@ -313,6 +364,8 @@ class session final : public connection, public std::enable_shared_from_this<ses
   actors::byte_stream stream_;
   moving_deadline<tcp_socket::executor_type> deadline_;
   std::shared_ptr<serving> shared_;
+  const std::string remote_;
+  const std::shared_ptr<actors::client_slot> slot_;
   std::uint64_t id_ = 0;
   beast::flat_buffer buffer_;
   std::unique_ptr<request_reader> reader_;  ///< from the first bytes of a request to its last
@@ -325,9 +378,14 @@ class session final : public connection, public std::enable_shared_from_this<ses
   unsigned version_ = 11;
   bool closed_ = false;
   bool owes_ = false;
+  bool is_shaking_hands_ = false;
+  bool may_have_written_ = false;  ///< a handler has a request that is no read, or has answered it
+  bool is_open_ended_ = false;     ///< the call in work waits for as long as its client does
+  bool is_writing_ = false;        ///< a write to the socket is in progress
+  bool is_lingering_ = false;      ///< nothing more is written, and what arrives is dropped
+  bool is_leaving_ = false;        ///< it has lost its slot, and closes after the response
   bool is_streaming_ = false;
   bool is_chunking_ = false;
-  std::string remote_;
   std::string_view allowed_origin_;  ///< of the current request
   std::uint64_t calls_ = 0;          ///< answered so far
   std::function<void()> gone_;       ///< of the call in work
@@ -363,8 +421,8 @@ class session::call final : public exchange,
 
   bool try_post_aside(std::function<void()> work) override {
     const auto aside = session_->shared_->aside.lock();
-    return aside &&
-           aside->post([self = shared_from_this(), work = std::move(work)] { self->guard(work); });
+    auto job = [self = shared_from_this(), work = std::move(work)] { self->guard(work); };
+    return aside && aside->post(std::move(job), tenant());
   }
 
   void post_aside(std::function<void()> work) override {
@@ -390,8 +448,13 @@ class session::call final : public exchange,
     });
   }
 
-  [[nodiscard]] actors::memory_budget* budget() const override {
-    return session_->shared_->options.client_memory.get();
+  [[nodiscard]] actors::memory_source memory() const override { return session_->slot_->memory(); }
+  [[nodiscard]] std::uint64_t tenant() const override { return session_->slot_->tenant().flat(); }
+
+  [[nodiscard]] bool take_slot() override {
+    if (session_->take_slot(*this)) return true;
+    respond(no_slot());
+    return false;
   }
 
   [[nodiscard]] bool is_stopping() const override { return session_->shared_->is_draining(); }
@@ -457,8 +520,10 @@ class session::call final : public exchange,
 
  private:
   void send(response answer) {
-    if (tally_ != nullptr) tally_->add(outcome_of_status(answer.status), begun_);
-    if (app_tally_) app_tally_->add(outcome_of_status(answer.status), begun_);
+    const auto outcome =
+        answer.is_over_quota ? request_outcome::refused : outcome_of_status(answer.status);
+    if (tally_ != nullptr) tally_->add(outcome, begun_);
+    if (app_tally_) app_tally_->add(outcome, begun_);
     note_command(*this, answer.status);
     keep_browser_reconnecting(request(), answer);
     if (trace_.has_begun()) {
@@ -484,6 +549,45 @@ class session::call final : public exchange,
   const route_tally::clock::time_point begun_ = route_tally::clock::now();
   request_trace trace_;
 };
+
+bool session::take_slot(const exchange& call) {
+  // It may have been rejected while it was authenticated.
+  if (closed_) return false;
+  slot_->set_tenant({actors::tenant_hash(call.user()), slot_->subject});
+  if (!is_probe(call.request()) && !slot_->take()) {
+    keep_alive_ = false;
+    return false;
+  }
+  may_have_written_ = !is_read_;
+  if (may_have_written_) slot_->activity = connection_activity::writing;
+  return true;
+}
+
+void session::give_way(actors::shortage of) {
+  if (closed_) return;
+  const bool is_for_memory = of == actors::shortage::memory;
+  if (is_for_memory && slot_->memory_bytes == 0) return;
+  if (may_have_written_) {
+    if (is_open_ended_ && (!is_for_memory || is_writing_)) return finish();
+    if (is_for_memory) return;
+    is_leaving_ = true;
+    keep_alive_ = false;
+    return;
+  }
+  const bool has_begun = is_writing_ || is_streaming_ || is_chunking_;
+  if (is_shaking_hands_ || has_begun || is_lingering_) return finish();
+  // Also to an idle client: if it is just sending a write, it learns that this was not applied.
+  keep_alive_ = false;
+  auto why = is_for_memory ? no_room() : no_slot();
+  const auto text = head_of(why, true) + why.body;
+  error_code ignored;
+  stream_.write_some(asio::buffer(text), ignored);
+  if (!is_for_memory || !reader_) return finish();
+  // The rest of the body may be on its way. The read that is in progress goes on to drain it.
+  reader_.reset();
+  owe(false);
+  linger();
+}
 
 void session::refuse(error_code failure) {
   keep_alive_ = false;
@@ -523,7 +627,7 @@ void session::dispatch() {
   deadline_.expires_never();  // the handler has time limits of its own
   keep_alive_ = reader_->keep_alive();
   is_head_ = reader_->request().method == "HEAD";
-  is_read_ = is_head_ || reader_->request().method == "GET";
+  is_read_ = changes_nothing(reader_->request());
   version_ = reader_->version();
   const auto c = std::make_shared<call>(shared_from_this(), std::move(reader_));
   const actors::held_thread watched([&c] { return c->name(); });
@@ -544,6 +648,8 @@ void session::answer(response a) {
   ++calls_;
   gone_ = nullptr;
   if (closed_) return;
+  is_open_ended_ = false;
+  if (may_have_written_) slot_->activity = connection_activity::writing;
   if (is_streaming_) return answered({}, 0);
   if (std::exchange(is_chunking_, false)) return write_last_chunk(std::move(a));
   // It may take its reader long to take a large one. What was done has to be told, though.
@@ -567,6 +673,7 @@ void session::write_answer() {
   if (failure && failure != asio::error::would_block) return finish();
   if (taken == asio::buffer_size(out)) return answered({}, 0);
   out_memory_.hold(out_body_.size());
+  is_writing_ = true;
   expires_after(shared_->options.write_timeout);
   stream_.async_write(actors::bytes_after({out[0], out[1]}, taken), then(&session::answered));
 }
@@ -608,6 +715,7 @@ void session::write_last_chunk(response part) {
 }
 
 void session::write_then(std::function<void()> next) {
+  is_writing_ = true;
   out_memory_.hold(out_body_.size());
   expires_after(shared_->options.write_timeout);
   stream_.async_write(
@@ -615,12 +723,15 @@ void session::write_then(std::function<void()> next) {
       [self = shared_from_this(), next = std::move(next)](error_code failure, std::size_t) {
         if (self->closed_) return;
         if (failure) return self->finish();
+        self->is_writing_ = false;
         self->out_body_ = std::string();
         self->out_memory_.hold(0);
         self->deadline_.expires_never();
         next();
       });
 }
+
+serving::serving(server_options o) : options(std::move(o)), slots(slots_for(options)) {}
 
 std::uint64_t serving::added(const std::shared_ptr<connection>& c) {
   const std::lock_guard lock(mutex_);

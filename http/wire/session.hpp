@@ -32,9 +32,10 @@ class connection {
 /// What the connections of a server share; outlives each of them.
 class serving {
  public:
-  explicit serving(server_options o) : options(std::move(o)) {}
+  explicit serving(server_options o);
 
   const server_options options;
+  const std::shared_ptr<actors::client_slots> slots;
   router routes;  ///< constant once the server has started
   context_path context;  ///< likewise
   /// Where long answers are made. Not shared: a job that was its last owner would wait for itself.

@@ -6,27 +6,28 @@
 
 namespace troupe::http {
 
-turn_queue::turn turn_queue::try_take() {
+turn_queue::turn turn_queue::try_take(std::uint64_t tenant) {
   {
     const std::lock_guard lock(mutex_);
-    if (free_ == 0 || !waiting_.empty()) return nullptr;
-    --free_;
+    const bool is_free = taken_.total() < turns_ && waiting_.empty();
+    if (!is_free && (taken_.total() >= 2 * turns_ || !taken_.gives_way_to(tenant))) return nullptr;
+    taken_.add(tenant);
   }
-  return make_turn();
+  return make_turn(tenant);
 }
 
-turn_queue::ticket turn_queue::wait(std::function<void(turn)> granted) {
+turn_queue::ticket turn_queue::wait(std::function<void(turn)> granted, std::uint64_t tenant) {
   std::unique_lock lock(mutex_);
-  const auto waiter = next_ticket_++;
-  waiting_.emplace(waiter, std::move(granted));
+  const auto given = next_ticket_++;
+  waiting_.emplace(given, waiter{tenant, std::move(granted)});
   grant(std::move(lock));
-  return waiter;
+  return given;
 }
 
-bool turn_queue::cancel(ticket waiter) {
+bool turn_queue::cancel(ticket which) {
   decltype(waiting_)::node_type dropped;  // destroyed without the lock
   const std::lock_guard lock(mutex_);
-  dropped = waiting_.extract(waiter);
+  dropped = waiting_.extract(which);
   return !dropped.empty();
 }
 
@@ -36,10 +37,10 @@ void turn_queue::clear() {
   dropped.swap(waiting_);
 }
 
-turn_queue::turn turn_queue::make_turn() {
-  return {this, [self = shared_from_this()](void* /*queue*/) {
+turn_queue::turn turn_queue::make_turn(std::uint64_t tenant) {
+  return {this, [self = shared_from_this(), tenant](void* /*queue*/) {
             std::unique_lock lock(self->mutex_);
-            ++self->free_;
+            self->taken_.remove(tenant);
             self->grant(std::move(lock));
           }};
 }
@@ -47,11 +48,12 @@ turn_queue::turn turn_queue::make_turn() {
 /// A loop, because waiters that end their turn at once would otherwise recurse.
 void turn_queue::grant(std::unique_lock<std::mutex> lock) {
   if (std::exchange(is_granting_, true)) return;
-  while (free_ > 0 && !waiting_.empty()) {
-    --free_;
+  while (taken_.total() < turns_ && !waiting_.empty()) {
+    const auto tenant = waiting_.begin()->second.tenant;
+    taken_.add(tenant);
     auto next = waiting_.extract(waiting_.begin());
     lock.unlock();
-    actors::contained("a waiting response", [&] { next.mapped()(make_turn()); });
+    actors::contained("a waiting response", [&] { next.mapped().granted(make_turn(tenant)); });
     next = {};
     lock.lock();
   }

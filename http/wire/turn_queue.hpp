@@ -1,5 +1,6 @@
 // turn_queue: lets a few holders work at once, and the others in the order in which they asked.
-// Independent of the work. Thread-safe and non-blocking.
+// A tenant does not wait behind another that holds more turns, but gets an extra one, up to twice
+// the usual number. Independent of the work. Thread-safe and non-blocking.
 //
 //   bound   none of its own: each waiter is a watch, and holds no data while it waits
 #pragma once
@@ -11,6 +12,8 @@
 #include <memory>
 #include <mutex>
 
+#include "actors/fair_shares.hpp"
+
 namespace troupe::http {
 
 /// Create it with std::make_shared.
@@ -20,25 +23,31 @@ class turn_queue : public std::enable_shared_from_this<turn_queue> {
   using turn = std::shared_ptr<void>;
   using ticket = std::uint64_t;
 
-  explicit turn_queue(std::size_t turns) : free_(turns) {}
+  explicit turn_queue(std::size_t turns) : turns_(turns) {}
 
   /// Null if the caller would have to wait.
-  [[nodiscard]] turn try_take();
+  [[nodiscard]] turn try_take(std::uint64_t tenant = 0);
   /// Calls `granted` at once, or on the thread that ends a turn. It must not block.
-  ticket wait(std::function<void(turn)> granted);
+  ticket wait(std::function<void(turn)> granted, std::uint64_t tenant = 0);
   /// False if the turn was granted already.
-  bool cancel(ticket waiter);
+  bool cancel(ticket which);
   /// Drops all waiters.
   void clear();
 
  private:
-  turn make_turn();
+  struct waiter {
+    std::uint64_t tenant;
+    std::function<void(turn)> granted;
+  };
+
+  turn make_turn(std::uint64_t tenant);
   void grant(std::unique_lock<std::mutex> lock);
 
   std::mutex mutex_;
-  std::size_t free_;
+  const std::size_t turns_;
+  actors::fair_shares<std::uint64_t> taken_;
   ticket next_ticket_ = 0;
-  std::map<ticket, std::function<void(turn)>> waiting_;
+  std::map<ticket, waiter> waiting_;
   bool is_granting_ = false;
 };
 

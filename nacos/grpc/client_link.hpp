@@ -7,6 +7,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "nacos/grpc/message.hpp"
 
@@ -32,6 +33,11 @@ class client_link {
   virtual bool push(const message& m) = 0;
   /// Closes the stream with status UNAVAILABLE, then the TCP connection.
   virtual void end() = 0;
+  /// Before each request of a tenant. False: that tenant may not have another connection.
+  [[nodiscard]] virtual bool take_slot(std::string_view /*account*/,
+                                       std::string_view /*namespace_id*/) {
+    return true;
+  }
 
  private:
   friend class session_table;

@@ -1,34 +1,26 @@
 #include "nacos/grpc/server.hpp"
 
-#include <algorithm>
 #include <boost/asio/io_context.hpp>
 #include <utility>
 
 #include "http/wire/open_port.hpp"
 #include "nacos/grpc/wire/connection.hpp"
-#include "persistence/descriptor_share.hpp"
 
 namespace troupe::grpc {
 
 class server::core {
  public:
   core(boost::asio::io_context& io, server_options options, std::shared_ptr<link_events> events)
-      : io_(io),
-        parts_(std::make_shared<connection_parts>(std::move(options), std::move(events))),
-        connections_max_(
-            std::min(parts_->options.connections_max,
-                     persistence::descriptor_share(persistence::descriptor_use::grpc_connections) +
-                         parts_->options.spare_descriptors)) {
-    parts_->options.queues->add("grpc_connections", connections_max_, parts_->open.length());
+      : io_(io), parts_(std::make_shared<connection_parts>(std::move(options), std::move(events))) {
+    parts_->options.queues->add("grpc_connections", parts_->slots->slots_max(),
+                                parts_->open.length());
   }
 
   raft::expected<void, error> start() {
     const auto& o = parts_->options;
-    auto opened =
-        http::open_port::at(io_, {o.address, o.port, o.setting},
-                            [parts = parts_, most = connections_max_](http::tcp_socket socket) {
-                              if (parts->open.size() < most) serve_client(std::move(socket), parts);
-                            });
+    auto opened = http::open_port::at(
+        io_, {o.address, o.port, o.setting}, parts_->slots,
+        [parts = parts_](http::tcp_socket socket) { serve_client(std::move(socket), parts); });
     if (!opened) return raft::unexpected(opened.error());
     port_ = std::move(*opened);
     return {};
@@ -47,7 +39,6 @@ class server::core {
  private:
   boost::asio::io_context& io_;
   const std::shared_ptr<connection_parts> parts_;
-  const std::size_t connections_max_;
   std::shared_ptr<http::open_port> port_;  ///< null until the server has started
 };
 

@@ -2,7 +2,7 @@
 // to a link_events. Independent of the meaning of messages.
 //
 // Runs on the given io_context and its client loops. Limits: connections_max connections, each
-// within the limits of wire/connection.hpp; further connections are closed immediately.
+// within the limits of wire/connection.hpp; tenants share them by actors/links/client_slots.hpp.
 #pragma once
 
 #include <cstddef>

@@ -10,6 +10,7 @@
 #include <mutex>
 #include <utility>
 
+#include "actors/links/holder_table.hpp"
 #include "actors/logging.hpp"
 #include "actors/system_clock.hpp"
 #include "codec/address.hpp"
@@ -327,14 +328,14 @@ void nacos_clients::inside::read_request(const request_kind_ptr& kind, const cli
     return perform(kind, from, who, m, std::move(done));
   }
   const auto held = std::make_shared<std::pair<message, answer>>(std::move(m), std::move(done));
-  const bool taken = aside_->post([this, kind, from, who, held] {
+  const auto work = [this, kind, from, who, held] {
     try {
       perform(kind, from, who, held->first, held->second);
     } catch (const std::exception& e) {
       actors::log_error("a gRPC request failed: {}", e.what());
     }
-  });
-  if (!taken) {
+  };
+  if (!aside_->post(work, actors::tenant_hash(from->remote_ip()))) {
     kind->tally->add(http::request_outcome::overloaded, http::route_tally::clock::now());
     held->second(refused(kind->response_type, nacos_error::too_much,
                          "too many long requests are being parsed; try again later",
@@ -354,14 +355,21 @@ void nacos_clients::inside::perform(const request_kind_ptr& kind, const client_l
   if (auto closed = http::closed_to(call->request(), naming_, takes_part_in_)) {
     return call->respond(std::move(*closed));
   }
-  if (!guard_->is_enabled()) return kind->handle(call);
+  const auto handle = [call, kind, from] {
+    const auto* const field = call->body().contains("namespace") ? "namespace" : "tenant";
+    const auto in = text_at(call->body(), field);
+    if (from->take_slot(call->user(), in)) return kind->handle(call);
+    call->refuse(nacos_error::too_much, "the limit of gRPC connections is reached");
+    from->end();  // so that the client tries another node
+  };
+  if (!guard_->is_enabled()) return handle();
   // A password check may finish after this object is gone, and still needs the guard.
   guard_->permit(
       call, kind->mode,
       [call, kind] { return kind->touched != nullptr ? kind->touched(*call) : resources(); },
-      [call, kind, guard = guard_, accounts = accounts_] {
+      [call, handle, guard = guard_, accounts = accounts_] {
         call->who()->note_user({accounts, call->signed_in()});
-        kind->handle(call);
+        handle();
       });
 }
 

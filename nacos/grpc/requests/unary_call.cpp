@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "actors/client_loops.hpp"
+#include "actors/links/holder_table.hpp"
 #include "actors/logging.hpp"
 
 namespace troupe::grpc {
@@ -112,7 +113,8 @@ void unary_call::post(std::function<void()> work) {
 
 void unary_call::post_aside(std::function<void()> work) {
   const auto aside = threads_.aside.lock();
-  if (aside && aside->post(caught(std::move(work)))) return;
+  const auto tenant = actors::tenant_hash(user().empty() ? from_->remote_ip() : user());
+  if (aside && aside->post(caught(std::move(work)), tenant)) return;
   refuse(nacos_error::too_much, "too many long responses are in progress; try again later");
 }
 

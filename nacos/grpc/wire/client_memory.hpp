@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <utility>
 
 #include "actors/links/memory_budget.hpp"
 
@@ -12,9 +13,9 @@ namespace troupe::grpc {
 
 class client_memory {
  public:
-  /// `of_all` must outlive this object; if null, only the client's own limit applies.
-  client_memory(std::uint64_t bytes_max, actors::memory_budget* of_all)
-      : of_one_(bytes_max), of_all_(of_all) {}
+  /// The budget of `of_all` must outlive this object; if null, only the client's own limit applies.
+  client_memory(std::uint64_t bytes_max, actors::memory_source of_all)
+      : of_one_(bytes_max, actors::memory_budget::of_one_client{}), of_all_(std::move(of_all)) {}
 
   [[nodiscard]] std::uint64_t used_bytes() const { return of_one_.used_bytes(); }
   [[nodiscard]] bool is_full() const { return used_bytes() >= of_one_.bytes_max(); }
@@ -22,7 +23,7 @@ class client_memory {
  private:
   friend class client_claim;
   actors::memory_budget of_one_;
-  actors::memory_budget* of_all_;
+  actors::memory_source of_all_;
 };
 
 /// Reserves memory for the lifetime of one message. One thread at a time.

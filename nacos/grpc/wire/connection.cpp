@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <atomic>
 #include <boost/asio/post.hpp>
+#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
@@ -17,6 +18,7 @@
 #include "nacos/grpc/wire/h2_session.hpp"
 #include "nacos/grpc/wire/message_framing.hpp"
 #include "nacos/grpc/wire/outbox.hpp"
+#include "persistence/descriptor_share.hpp"
 
 namespace troupe::grpc {
 
@@ -49,7 +51,18 @@ std::string printable(const std::string& type) {
   return text;
 }
 
+std::shared_ptr<actors::client_slots> slots_for(const server_options& o) {
+  const auto files = persistence::descriptor_share(persistence::descriptor_use::grpc_connections);
+  const auto most = std::min(o.connections_max, files + o.spare_descriptors);
+  return std::make_shared<actors::client_slots>(
+      actors::client_slots::limits{"gRPC connections", most, actors::spare_slots_for(most, files)},
+      o.client_memory);
+}
+
 }  // namespace
+
+connection_parts::connection_parts(server_options o, std::shared_ptr<link_events> e)
+    : options(std::move(o)), events(std::move(e)), slots(slots_for(options)) {}
 
 class connection final : public client_link, public std::enable_shared_from_this<connection> {
  public:
@@ -59,16 +72,26 @@ class connection final : public client_link, public std::enable_shared_from_this
         remote_ip_(text_of(remote.address())),
         remote_port_(remote.port()),
         id_(make_id()),
-        incoming_(options().incoming_bytes_max, options().client_memory.get()),
-        outgoing_(options().outgoing_bytes_max, options().client_memory.get()),
+        slot_(parts_->slots->open(remote_ip_)),
+        incoming_(options().incoming_bytes_max, slot_->memory()),
+        outgoing_(options().outgoing_bytes_max, slot_->memory()),
         session_(options().calls, incoming_),
         stream_(std::move(socket)),
         deadline_(stream_.get_executor()) {}
-  ~connection() override { parts_->open.remove(this); }
+  ~connection() override {
+    slot_->close();
+    parts_->open.remove(this);
+  }
 
   void start() {
     parts_->open.add(shared_from_this());
+    slot_->give_way = [weak = weak_from_this()](actors::shortage of) {
+      // Its instances would go with the connection. Its memory has limits of size and time instead.
+      const auto self = of == actors::shortage::slots ? weak.lock() : nullptr;
+      if (self) self->on_strand([c = self.get()] { c->give_way(); });
+    };
     on_strand([this] {
+      slot_->set_activity(actors::connection_activity::idle);
       expect_bytes_within(options().first_bytes_timeout);
       stream_.accept(options().tls, actors::tls_port::grpc,
                      [self = shared_from_this()](error_code failure) {
@@ -94,9 +117,42 @@ class connection final : public client_link, public std::enable_shared_from_this
     on_strand([this] { leave(); });
   }
 
+  [[nodiscard]] bool take_slot(std::string_view account, std::string_view namespace_id) override {
+    const std::lock_guard lock(slot_mutex_);
+    const auto subject = namespace_id.empty() || namespace_id == "public"
+                             ? actors::tenant_hash(remote_ip_) + 1
+                             : actors::tenant_hash(namespace_id);
+    slot_->set_tenant({actors::tenant_hash(account), subject});
+    return slot_->take();
+  }
+
  private:
   using clock = std::chrono::steady_clock;
   class request;
+
+  void give_way() {
+    if (!is_accepted_) return close("its address has the most connections");
+    has_lost_slot_ = true;
+    settle();
+  }
+
+  /// A flood of silent connections from its address then does not displace it, nor the reverse.
+  void leave_the_strangers() {
+    const std::lock_guard lock(slot_mutex_);
+    const actors::tenant_key stranger{0, actors::tenant_hash(remote_ip_)};
+    if (slot_->tenant() == stranger) slot_->set_tenant({0, stranger.subject + 1});
+  }
+
+  /// Any call may be a write, so a connection gives way only once all have their responses.
+  void note_calls() {
+    using enum actors::connection_activity;
+    if (has_lost_slot_ && calls_ == 0 && !is_blocked_ && !goes_on_) {
+      return close("its tenant has the most connections");
+    }
+    const auto without_calls = has_stream_ ? attached : idle;
+    const auto now = calls_ > 0 ? writing : without_calls;
+    if (now != slot_->activity) slot_->set_activity(now);
+  }
 
   [[nodiscard]] const server_options& options() const { return parts_->options; }
 
@@ -199,6 +255,7 @@ class connection final : public client_link, public std::enable_shared_from_this
       is_more = take_outbox() || is_more;
       write();
     }
+    if (!is_closed_) note_calls();
     if (is_closed_) return;
     if (session_.is_spent() || session_.is_over()) leave();
   }
@@ -217,6 +274,7 @@ class connection final : public client_link, public std::enable_shared_from_this
       if (item.answers == 0) {
         session_.push(std::move(item.said));
       } else {
+        --calls_;
         session_.answer(item.answers, std::move(item.said));
       }
     }
@@ -290,6 +348,7 @@ class connection final : public client_link, public std::enable_shared_from_this
     if (std::exchange(is_closed_, true)) return;
     actors::log_debug("gRPC client {}: connection closed: {}", id_, why);
     stream_.close();
+    slot_->close();
     deadline_.cancel();
     session_.end_stream(call_status::unavailable);
     while (hand_out()) {
@@ -301,10 +360,12 @@ class connection final : public client_link, public std::enable_shared_from_this
   const std::string remote_ip_;
   const std::uint16_t remote_port_;
   const std::string id_;
+  const std::shared_ptr<actors::client_slot> slot_;
   client_memory incoming_;
   client_memory outgoing_;
   outbox outbox_;
   std::atomic<bool> has_stream_{false};
+  std::mutex slot_mutex_;  ///< calls reach take_slot() on several threads
 
   // On the strand.
   h2_session session_;
@@ -312,6 +373,8 @@ class connection final : public client_link, public std::enable_shared_from_this
   http::moving_deadline<actors::byte_stream::executor> deadline_;
   std::string unwritten_;  ///< the rest of a partial write
   clock::time_point calls_checked_;
+  std::size_t calls_ = 0;  ///< without a response
+  bool has_lost_slot_ = false;
   bool is_accepted_ = false;  ///< nothing is written until it is known whether TLS is used
   bool has_spoken_ = false;
   bool is_pinged_ = false;
@@ -350,7 +413,7 @@ void connection::hand_out(arrival& one) {
   actors::contained(remote_ip_, [&] {
     switch (one.what) {
       case arrival::kind::streamed:
-        has_stream_ = true;
+        if (!has_stream_.exchange(true)) leave_the_strangers();
         return parts_->events->streamed(self, std::move(one.said));
       case arrival::kind::stream_ended:
         has_stream_ = false;
@@ -364,6 +427,8 @@ void connection::hand_out(arrival& one) {
 void connection::hand_out_request(arrival& asked) {
   const auto call =
       std::make_shared<request>(shared_from_this(), asked.call, std::move(asked.memory));
+  ++calls_;
+  if (has_lost_slot_) return call->answer(error_response("the connection is being closed"));
   if (outgoing_.is_full()) {
     return call->answer(error_response("the client has too much unread data"));
   }

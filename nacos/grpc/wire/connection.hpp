@@ -7,8 +7,8 @@
 #pragma once
 
 #include <memory>
-#include <utility>
 
+#include "actors/links/client_slots.hpp"
 #include "actors/tls/byte_stream.hpp"
 #include "nacos/grpc/client_link.hpp"
 #include "nacos/grpc/wire/connection_table.hpp"
@@ -19,11 +19,11 @@ namespace troupe::grpc {
 
 /// State shared by all connections of a server.
 struct connection_parts {
-  connection_parts(server_options o, std::shared_ptr<link_events> e)
-      : options(std::move(o)), events(std::move(e)) {}
+  connection_parts(server_options o, std::shared_ptr<link_events> e);
 
   const server_options options;
   const std::shared_ptr<link_events> events;
+  const std::shared_ptr<actors::client_slots> slots;
   connection_table open;
   log_throttle warnings;  ///< about large responses
 };
