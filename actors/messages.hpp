@@ -346,6 +346,7 @@ struct query_job {
 
 struct leadership {
   member_state state;
+  bool has_leader = true;  ///< this node or another
 };
 
 /// What anything that applies commands speaks: the class form is wrapped by

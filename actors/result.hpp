@@ -45,6 +45,10 @@ class promise {
   /// In place of an answer: the receiver has not taken the request. `leader` is the node that it
   /// would ask, or none. A plain promise treats this like being dropped.
   virtual void decline(raft::node_id /*leader*/) { drop(); }
+  /// Whether the caller of a query has stopped waiting, so that its holder may drop this promise.
+  [[nodiscard]] virtual bool is_abandoned() const { return false; }
+  /// For a holder that keeps it for long: `notify` is called once it is abandoned, on any thread.
+  virtual void on_abandoned(const std::function<void()>& /*notify*/) {}
   void fail(error why) { answer(raft::unexpected(std::move(why))); }
   void fail(error_code code, std::string message, std::string leader = {}) {
     answer(raft::unexpected(error{code, std::move(message), std::move(leader)}));

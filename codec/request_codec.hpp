@@ -38,6 +38,10 @@ enum class service_kind : std::uint8_t {
   part,     ///< no group; data = whatever the component request::part takes
 };
 
+/// The request::part that ends a wait. Its data is the decimal ID of an earlier request on the same
+/// connection. It needs feature::cancelled_waits.
+inline constexpr std::string_view cancel_part = "#cancel";
+
 /// On the wire, the fields from `after` on are spelled within `group`.
 struct request {
   std::uint64_t id = 0;  ///< chosen by the sender; unique among its unanswered requests

@@ -17,6 +17,10 @@ using or_refusal = raft::expected<T, response>;
 
 raft::unexpected<response> malformed_part(std::string message);
 
+/// The longest that a request waits for a change, whatever it asks for. Proxies commonly give up
+/// after 60 s.
+inline constexpr std::chrono::milliseconds wait_max{50'000};
+
 struct query_string {
   parameters values;
   std::chrono::milliseconds timeout{};

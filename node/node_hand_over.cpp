@@ -67,7 +67,7 @@ void node::internals::hand_over_leadership(std::chrono::milliseconds patience) {
 void node::internals::finish_requests(std::chrono::milliseconds patience) {
   const auto end = deadline_after(clock::now(), patience);
   inbound->refuse_requests();
-  backend->drain();
+  backend->waits()->drain();
   for (const auto& entry : groups->all()) {
     if (auto* const gate = entry->gate()) gate->drain();
   }

@@ -81,6 +81,7 @@ std::optional<start_failure> node::internals::listen() {
         std::make_shared<actors::memory_budget>(persistence::client_memory_share());
   }
   l.client_memory = options.client_memory;
+  backend->waits()->count_in(options.client_memory, *figures->queues);
   inbound = std::make_shared<groups::inbound_service>(facts, groups, backend, intake, others);
   inbound->serve_catalog(std::bind_front(&groups::group_changer::ask, changer));
   if (simulator_ != nullptr) {

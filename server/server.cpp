@@ -251,7 +251,7 @@ void finish(const apps::server_assembly& server, http::server& web, apps::module
   modules.drain();
   const auto deadline = std::chrono::steady_clock::now() + client_timeout;
   web.drain();
-  server.running->inside().backend->drain();
+  server.running->inside().backend->waits()->drain();
   server.running->hand_over_leadership();
   web.await_answers(response_timeout);
   for (const auto& wait : server.client_waits) wait(deadline);

@@ -33,7 +33,7 @@ constexpr milliseconds server_patience_max{60'000};
 constexpr std::uint64_t body_bytes_max = 64U << 20U;
 
 bool is_write(const http_request& request) {
-  return request.method != "GET";
+  return request.method != "GET" && !request.is_query;
 }
 
 bool may_change_data(const http_request& request) {
@@ -316,6 +316,11 @@ raft::expected<http_answer, failure> cluster_client::try_each(const http_request
     auto answer = exchange(endpoints_[current_], request, limit, request.tells_patience);
     if (answer && !is_from_node(request, *answer)) {
       answer = raft::unexpected(not_from_node(endpoints_[current_], request, *answer));
+    }
+    if (answer && request.is_query && answer->status == 204) {
+      answer = raft::unexpected(failure{
+          exit_unreachable, "the state has not passed index " + header_of(*answer, "Troupe-Index"),
+          true, "read_timed_out", false, "unchanged"});
     }
     if (answer && succeeded(*answer)) {
       if (is_write(request)) written_at_ = clock::now();

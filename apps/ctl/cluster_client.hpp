@@ -41,6 +41,7 @@ struct http_request {
   bool tells_patience = false;
   bool is_sign_in = false;  ///< it changes nothing, so it may be repeated after a proxy's page
   std::function<bool(std::string_view)> on_body{};  ///< see http::client_call; only for ask()
+  bool is_query = false;                            ///< it only reads, whatever its method
 };
 
 struct http_answer {

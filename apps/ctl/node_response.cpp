@@ -57,7 +57,7 @@ bool is_node_error(std::string_view path, const http_answer& answer) {
 
 bool is_node_result(bool is_read, std::string_view path, const http_answer& answer) {
   const auto has = [&](const char* header) { return !header_of(answer, header).empty(); };
-  if (has("Troupe-Cursor") || has("Config-Type")) return true;
+  if (has("Troupe-Cursor") || has("Troupe-Index") || has("Config-Type")) return true;
   if (answer.status != 200) return false;
   const auto type = header_of(answer, "Content-Type");
   if (path.starts_with("/admin/v1/groups/") && std::ranges::count(path, '/') == 5 &&

@@ -110,9 +110,7 @@ bool app_replica::hold_client_query(const raft::bytes& request, const query_opti
 
 bool app_replica::hold_query(const raft::bytes& request, const query_options& options,
                              completion& done) {
-  if (workers() == nullptr || operation_of(request.view()) != operation::query) {
-    return shard_gate::hold_query(request, options, done);
-  }
+  if (workers() == nullptr || operation_of(request.view()) != operation::query) return false;
   auto sent = decode_query(request.view());
   if (!sent) return false;
   workers()->query(index_, std::get<actor_query>(*std::move(sent)), options, std::move(done));

@@ -1,8 +1,5 @@
 #include "durable/host/caller_gate.hpp"
 
-#include <atomic>
-#include <vector>
-
 #include "actors/callback.hpp"
 #include "actors/deadline.hpp"
 #include "groups/time/clock_exchange.hpp"
@@ -15,63 +12,11 @@ void reject_at_gate(const completion& done, std::string why, error_reason reason
                     raft::unexpected(error{error_code::overloaded, std::move(why), {}, reason}));
 }
 
-std::string largest_share_text(const std::string& what) {
-  return "the limit on " + what + " is reached, and you hold the most; end some, or try again";
-}
-
 }  // namespace
 
 bool is_shared_limit(const error& why) {
   return why.code == error_code::overloaded && why.reason == error_reason::unspecified;
 }
-
-// ---- watches -----------------------------------------------------------------------------------
-
-caller_gate::canceller caller_gate::watch(const std::string& caller,
-                                          const std::function<canceller(completion)>& send,
-                                          completion done) {
-  if (caller.empty()) return send(std::move(done));
-  std::unique_lock lock(mutex_);
-  if (!watches_.try_add(caller, groups::read_local_time().monotonic_ms)) {
-    lock.unlock();
-    reject_at_gate(done, largest_share_text("watches"));
-    return {};
-  }
-  const watch_id id{caller, ++last_watch_};
-  cancellers_.try_emplace(id);
-  lock.unlock();
-
-  const auto has_room = std::make_shared<std::atomic<bool>>(false);
-  auto cancel = send([self = shared_from_this(), id, has_room, done = std::move(done)](result r) {
-    *has_room = self->end_watch(id, r);
-    done(std::move(r));
-  });
-  if (*has_room) return [] {};
-  lock.lock();
-  if (const auto held = cancellers_.find(id); held != cancellers_.end()) held->second = cancel;
-  return cancel;
-}
-
-bool caller_gate::end_watch(const watch_id& id, const result& outcome) {
-  std::unique_lock lock(mutex_);
-  cancellers_.erase(id);
-  watches_.remove(id.first);
-  if (outcome || !is_shared_limit(outcome.error())) return false;
-  const auto largest = watches_.make_room_for(id.first, groups::read_local_time().monotonic_ms);
-  // The oldest, because a poll on another node keeps its place there until its time is over.
-  std::vector<canceller> ended;
-  auto at = cancellers_.lower_bound({largest.caller, 0});
-  while (ended.size() < largest.count && at != cancellers_.end() &&
-         at->first.first == largest.caller) {
-    if (at->second) ended.push_back(std::move(at->second));
-    at = cancellers_.erase(at);
-  }
-  lock.unlock();
-  for (const auto& cancel : ended) cancel();
-  return largest.count != 0;
-}
-
-// ---- calls -------------------------------------------------------------------------------------
 
 completion caller_gate::admit_call(const std::string& caller, completion done) {
   if (caller.empty()) return done;
@@ -79,7 +24,9 @@ completion caller_gate::admit_call(const std::string& caller, completion done) {
   const bool is_admitted = calls_.try_add(caller, groups::read_local_time().monotonic_ms);
   lock.unlock();
   if (!is_admitted) {
-    reject_at_gate(done, largest_share_text("calls in progress"));
+    reject_at_gate(
+        done,
+        "the limit on calls in progress is reached, and you hold the most; end some, or try again");
     return {};
   }
   // A call cannot be taken back, so a share above the ceiling shrinks only as its calls end.

@@ -1,5 +1,5 @@
-// caller_gate: applies caller_shares to the watches and calls that a node receives for one app or
-// store. Independent of what the requests are. Thread-safe and non-blocking.
+// caller_gate: applies caller_shares to the calls that a node receives for one app. Independent of
+// what the calls are. Thread-safe and non-blocking.
 //
 // Requests without a caller pass untouched: without authentication there is only one.
 //
@@ -33,15 +33,8 @@ class caller_gate : public std::enable_shared_from_this<caller_gate> {
 
   /// A caller and a shard.
   using queue_id = std::pair<std::string, std::uint32_t>;
-  using canceller = std::function<void()>;
   /// Sends a call with this timeout, from any thread.
   using call_sender = std::function<void(std::chrono::milliseconds, completion)>;
-
-  /// For a poll that waits; `send` and the result are like hosted_app::poll(). To make room for
-  /// others, it may be cancelled. If it fails with `overloaded` although the result is not empty,
-  /// it is worth repeating.
-  canceller watch(const std::string& caller, const std::function<canceller(completion)>& send,
-                  completion done);
 
   /// Returns the completion with which to send the call. If that is empty, `done` has an error.
   [[nodiscard]] completion admit_call(const std::string& caller, completion done);
@@ -51,8 +44,6 @@ class caller_gate : public std::enable_shared_from_this<caller_gate> {
                     completion done);
 
  private:
-  /// The caller, and a number that rises.
-  using watch_id = std::pair<std::string, std::uint64_t>;
   struct queued_call {
     std::chrono::steady_clock::time_point deadline;
     call_sender send;
@@ -65,14 +56,9 @@ class caller_gate : public std::enable_shared_from_this<caller_gate> {
     bool is_sending = false;
   };
 
-  /// Returns whether another caller has had to make room.
-  bool end_watch(const watch_id& id, const result& outcome);
   void send_queued(const queue_id& id, std::unique_lock<std::mutex> lock);
 
   std::mutex mutex_;
-  caller_shares watches_;
-  std::map<watch_id, canceller> cancellers_;
-  std::uint64_t last_watch_ = 0;
   caller_shares calls_;
   std::map<queue_id, call_queue> queues_;
   std::size_t queued_ = 0;

@@ -1,4 +1,4 @@
-// caller_shares: decides whose requests are rejected once a limit that callers share is reached:
+// caller_shares: decides whose calls are rejected once a limit that callers share is reached:
 // those of the caller that holds the most. Independent of which limit it is, of its size and of the
 // node that enforces it, so one rule covers them all. Reads no clock. Not thread-safe.
 //
@@ -12,11 +12,9 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <map>
-#include <set>
 #include <string>
-#include <string_view>
-#include <utility>
+
+#include "actors/fair_shares.hpp"
 
 namespace troupe::durable {
 
@@ -27,24 +25,17 @@ class caller_shares {
   /// How far one rejection lowers the largest share.
   static constexpr std::size_t step_max = 64;
 
-  struct excess {
-    std::string caller{};
-    std::size_t count = 0;  ///< of its requests above the ceiling
-  };
-
   /// False if the caller is at the ceiling.
   [[nodiscard]] bool try_add(const std::string& caller, std::uint64_t now_ms);
-  void remove(const std::string& caller);
-  /// After remove(), if a shared limit has rejected that request. The count is 0 if no other caller
-  /// must give way.
-  excess make_room_for(const std::string& caller, std::uint64_t now_ms);
-  [[nodiscard]] std::size_t held_by(const std::string& caller) const;
+  void remove(const std::string& caller) { held_.remove(caller); }
+  /// After remove(), if a shared limit has rejected that call.
+  void make_room_for(const std::string& caller, std::uint64_t now_ms);
+  [[nodiscard]] std::size_t held_by(const std::string& caller) const {
+    return held_.held_by(caller);
+  }
 
  private:
-  void set_held(const std::string& caller, std::size_t count);
-
-  std::map<std::string, std::size_t> held_;
-  std::set<std::pair<std::size_t, std::string_view>> by_size_;  ///< points into held_
+  actors::fair_shares<std::string> held_;
   std::size_t ceiling_ = 0;
   std::uint64_t ceiling_end_ms_ = 0;
 };

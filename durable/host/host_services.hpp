@@ -4,8 +4,8 @@
 
 #include <memory>
 
-#include "actors/links/memory_budget.hpp"
 #include "cluster/cluster_parts.hpp"
+#include "durable/protocol.hpp"
 #include "groups/requests/local_backend.hpp"
 #include "groups/tables/neighbours.hpp"
 
@@ -22,7 +22,7 @@ struct host_services {
   std::weak_ptr<groups::local_backend> backend;
   std::weak_ptr<groups::local_groups> groups;
   std::weak_ptr<groups::cluster_directory> directory;
-  std::shared_ptr<actors::memory_budget> client_memory;
+  std::shared_ptr<groups::wait_table> waits;
   std::shared_ptr<groups::node_clock> time{};
 
   static host_services of(node& on);
@@ -31,7 +31,11 @@ struct host_services {
   void propose(const std::string& group, raft::bytes command, const propose_options& options,
                completion done) const;
   void query(const std::string& group, raft::bytes request, const query_options& options,
-             completion done) const;
+             completion done, groups::wait_ptr wait = nullptr) const;
+  /// Enters a poll of `group` in the node's wait_table. If it is ended early, it completes without
+  /// an update. Null if it is rejected; `done` then has the error.
+  [[nodiscard]] groups::wait_ptr begin_wait(const std::string& account, const std::string& group,
+                                            const poll_query& poll, completion done) const;
   /// Null once the node is gone; `done` then has the error.
   [[nodiscard]] std::shared_ptr<groups::local_backend> backend_for(const completion& done) const;
   /// Null if this node has no replica of the group.

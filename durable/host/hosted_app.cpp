@@ -100,8 +100,8 @@ class app_on_node final : public hosted_app, public std::enable_shared_from_this
                completion done) override;
   void query(std::uint32_t shard, const shard_query& query, const query_options& options,
              completion done) override;
-  std::function<void()> poll(const poll_query& query, const query_options& options,
-                             completion done) override;
+  std::function<void()> poll(const std::string& account, const poll_query& query,
+                             const query_options& options, completion done) override;
   [[nodiscard]] app_report report() const override;
   void survey(std::function<void(std::vector<shard_report>)> done) override;
   void progress_of_effects(const std::vector<std::uint64_t>& ids,
@@ -149,7 +149,6 @@ class app_on_node final : public hosted_app, public std::enable_shared_from_this
   const std::shared_ptr<const app_definition> app_;
   const host_services node_;
   shared_capacity shared_;  ///< constant
-  const std::shared_ptr<remote_polls> remote_polls_;
   // For a worker app.
   std::atomic<std::shared_ptr<const schema>> newest_fetched_;
   std::atomic<std::uint64_t> refetch_ms_{0};  ///< monotonic
@@ -166,8 +165,6 @@ class app_on_node final : public hosted_app, public std::enable_shared_from_this
 app_on_node::app_on_node(std::shared_ptr<const app_definition> app, host_services node)
     : app_(std::move(app)),
       node_(std::move(node)),
-      shared_(node_),
-      remote_polls_(std::make_shared<remote_polls>(shared_.polls)),
       slots_(app_->shard_count) {
   if (app_->has_workers) {
     shared_.workers = std::make_shared<worker_host>(app_->name, app_->shard_count, node_);
@@ -215,7 +212,6 @@ void app_on_node::stop() {
   is_stopped_ = true;
   if (clock_) clock_->unsubscribe(this);
   lock.unlock();
-  remote_polls_->release();
   for (const auto& shard : local_shards()) shard->stop();
   if (shared_.workers) shared_.workers->stop();
   if (!has_successor_) shared_.effects->stop();
@@ -431,22 +427,26 @@ void app_on_node::query(std::uint32_t shard, const shard_query& query, const que
                 });
 }
 
-std::function<void()> app_on_node::poll(const poll_query& query, const query_options& options,
-                                        completion done) {
-  const bool is_known = known_separator(query.actor.type).has_value();
+std::function<void()> app_on_node::poll(const std::string& account, const poll_query& query,
+                                        const query_options& options, completion done) {
   const auto shard = shard_of(query.actor);
-  if (const auto local = is_known ? serving(shard, groups::group_entry::service::all) : nullptr) {
-    return local->poll(query, options, across_resharding(std::move(done)));
+  if (query.wait_ms == 0) {
+    this->query(shard, query, options, std::move(done));
+    return {};
   }
-  const auto send = [&](completion then) { this->query(shard, query, options, std::move(then)); };
-  if (query.wait_ms != 0) return remote_polls_->add(query, send, std::move(done));
-  send(std::move(done));
-  return {};
+  const auto wait = node_.begin_wait(account, groups_.at(shard), query, std::move(done));
+  if (!wait) return {};
+  send_to_owner(shard, &query.actor, options, across_resharding(wait->finisher()),
+                [this, wait, bytes = raft::bytes(encode(shard_query{query}))](
+                    std::uint32_t owner, const query_options& given, completion then) {
+                  node_.query(groups_.at(owner), bytes, given, std::move(then), wait);
+                });
+  return wait->canceller();
 }
 
 void app_on_node::release_polls() {
   if (shared_.workers) shared_.workers->drain();
-  remote_polls_->release();
+  node_.waits->drain();
   for (const auto& shard : local_shards()) shard->drain();
 }
 
@@ -490,8 +490,8 @@ std::string app_on_node::problem() const {
 
 app_report app_on_node::report() const {
   app_report r{.problem = problem(),
-               .waiting_polls = shared_.polls->taken(),
                .running_effects = shared_.effects->running()};
+  for (const auto& group : groups_) r.waiting_polls += node_.waits->count_of(group);
   for (const auto& shard : local_shards()) r.shards.push_back(shard->report());
   const auto overdue = local_effects({}).overdue;
   assign_overdue(r.shards, overdue);

@@ -99,13 +99,14 @@ class hosted_app {
                        const propose_options& options, completion done) = 0;
   /// Served by this node's replica, or else by another node's. A poll_query with a `wait_ms` is
   /// held until has_update(), at most for poll_wait_ms_max, and ends a second before the timeout.
-  /// It fails with overloaded beyond waiting_polls_max.
+  /// It needs a place in the node's wait_table.
   virtual void query(std::uint32_t shard, const shard_query& query, const query_options& options,
                      completion done) = 0;
-  /// Like query(), to the actor's shard. Returns a function that ends the wait early, and does
-  /// nothing once the poll is complete. It is empty if the poll does not wait.
-  virtual std::function<void()> poll(const poll_query& query, const query_options& options,
-                                     completion done) = 0;
+  /// Like query(), to the actor's shard, for a client of this `account`. Returns a function that
+  /// ends the wait early, and does nothing once the poll is complete. It is empty if the poll does
+  /// not wait, or was rejected.
+  virtual std::function<void()> poll(const std::string& account, const poll_query& query,
+                                     const query_options& options, completion done) = 0;
 
   [[nodiscard]] virtual app_report report() const = 0;
   /// Asks all nodes, for up to a second. `done` gets one report for each shard, in order: its
@@ -124,7 +125,7 @@ class hosted_app {
   /// For a graceful shutdown: completes the waiting polls, and lets no more wait.
   virtual void release_polls() = 0;
 
-  /// Pass clients' requests through it, so that no caller can starve another.
+  /// Pass clients' calls through it, so that no caller can starve another.
   [[nodiscard]] const std::shared_ptr<caller_gate>& callers() const { return callers_; }
 
  private:
@@ -132,7 +133,6 @@ class hosted_app {
 };
 
 inline constexpr std::uint32_t poll_wait_ms_max = 60'000;
-inline constexpr std::size_t waiting_polls_max = 32'768;  ///< per app and node
 
 /// From now on the node runs the apps that workers register; see node/worker_apps.hpp. Call it
 /// once, after the program has added its own groups and apps.

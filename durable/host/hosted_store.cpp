@@ -22,8 +22,7 @@ std::shared_ptr<const app_definition> app_without_actors(const std::string& name
 class store_replica final : public hosted_store, public shard_gate, private store_listener {
  public:
   store_replica(const std::string& group, const host_services& node, const store_maker& make)
-      : shard_gate(app_without_actors(group), group, node, shared_capacity(node)),
-        store_(make(*this)) {}
+      : shard_gate(app_without_actors(group), group, node, {}), store_(make(*this)) {}
 
   /// Keeps this object alive.
   std::shared_ptr<processor> store() { return {shared_from_this(), store_.get()}; }
@@ -32,9 +31,18 @@ class store_replica final : public hosted_store, public shard_gate, private stor
     propose(std::move(command), options, std::move(done));
   }
 
-  std::function<void()> watch(const poll_query& wanted, const query_options& options,
-                              completion done) override {
-    if (is_recording_) return poll(wanted, options, std::move(done));
+  std::function<void()> watch(const std::string& account, const poll_query& wanted,
+                              const query_options& options, completion done) override {
+    if (!may_wait(wanted)) return poll(wanted, options, std::move(done));
+    const auto wait = services().begin_wait(account, group_name(), wanted, std::move(done));
+    if (!wait) return {};
+    wait->on_end(poll(wanted, options, wait->finisher()));
+    return wait->canceller();
+  }
+
+  std::function<void()> poll(const poll_query& wanted, const query_options& options,
+                             completion done) override {
+    if (is_recording_) return shard_gate::poll(wanted, options, std::move(done));
     auto first = wanted;
     first.wait_ms = 0;
     propose_options starting;
@@ -66,11 +74,9 @@ class store_replica final : public hosted_store, public shard_gate, private stor
 
   bool hold_query(const raft::bytes& request, const query_options& options,
                   completion& done) override {
-    if (is_recording_ || operation_of(request.view()) != operation::poll) {
-      return shard_gate::hold_query(request, options, done);
-    }
+    if (is_recording_ || operation_of(request.view()) != operation::poll) return false;
     const auto decoded = decode_query(request.view());
-    if (decoded) watch(std::get<poll_query>(*decoded), options, std::move(done));
+    if (decoded) poll(std::get<poll_query>(*decoded), options, std::move(done));
     return decoded.has_value();
   }
 
@@ -80,10 +86,6 @@ class store_replica final : public hosted_store, public shard_gate, private stor
   }
   [[nodiscard]] bool needs_stamp(std::string_view command) const override {
     return operation_of(command).has_value();
-  }
-  [[nodiscard]] bool frees_space(std::string_view command) const override {
-    const auto* const store = dynamic_cast<const deleting_store*>(store_.get());
-    return store != nullptr && store->only_deletes(command);
   }
   [[nodiscard]] bool may_apply_late(const raft::entries& /*committed*/) const override {
     return polls().size() == 0;

@@ -9,7 +9,6 @@
 #include <string_view>
 #include <vector>
 
-#include "durable/host/caller_gate.hpp"
 #include "durable/protocol.hpp"
 #include "troupe/group.hpp"
 #include "troupe/processor.hpp"
@@ -41,28 +40,15 @@ class store_listener {
   virtual void leadership_changed(bool is_leading) = 0;
 };
 
-/// A store's processor may implement this, so that its deletions pass a full disk. Thread-safe.
-class deleting_store {
- public:
-  virtual ~deleting_store() = default;
-  [[nodiscard]] virtual bool only_deletes(std::string_view command) const = 0;
-};
-
 /// See hosted_app. Requests are trusted.
 class hosted_store {
  public:
   virtual ~hosted_store() = default;
   virtual void call(call_command command, const propose_options& options, completion done) = 0;
   /// The first poll starts the recording.
-  virtual std::function<void()> watch(const poll_query& query, const query_options& options,
-                                      completion done) = 0;
+  virtual std::function<void()> watch(const std::string& account, const poll_query& query,
+                                      const query_options& options, completion done) = 0;
   virtual void release_polls() = 0;
-
-  /// Pass clients' requests through it, so that no caller can starve another.
-  [[nodiscard]] const std::shared_ptr<caller_gate>& callers() const { return callers_; }
-
- private:
-  const std::shared_ptr<caller_gate> callers_ = std::make_shared<caller_gate>();
 };
 
 using store_maker = std::function<std::unique_ptr<processor>(store_listener&)>;

@@ -27,9 +27,8 @@ class worker_host;
 
 /// What the shards of one app share on a node.
 struct shared_capacity {
-  explicit shared_capacity(const host_services& node);
-  std::shared_ptr<effect_pool> effects;  ///< its owner must stop it
-  std::shared_ptr<poll_places> polls;
+  /// Its owner must stop it.
+  std::shared_ptr<effect_pool> effects = std::make_shared<effect_pool>();
   std::shared_ptr<worker_host> workers{};  ///< only for a worker app; its owner must stop it
   std::shared_ptr<std::atomic<int>> led_shards = std::make_shared<std::atomic<int>>(0);
 };
@@ -47,18 +46,24 @@ class shard_gate : public groups::request_gate, public std::enable_shared_from_t
   // See hosted_app.
   void propose(const shard_command& command, const propose_options& options, completion done);
   void query(const shard_query& query, const query_options& options, completion done);
-  std::function<void()> poll(const poll_query& query, const query_options& options,
-                             completion done);
+  /// For a poll that has its place in the node's wait_table, or does not wait.
+  virtual std::function<void()> poll(const poll_query& query, const query_options& options,
+                                     completion done);
 
   // request_gate
   /// A native client has an administrator's rights, but it cannot act as the driver, and `user`
   /// becomes its caller(). Its stamp needs no check, because the leader overwrites every stamp.
   [[nodiscard]] screened screen_command(raft::bytes command, const std::string& user) override;
   [[nodiscard]] screened screen_query(raft::bytes request, const std::string& user) override;
-  bool hold_query(const raft::bytes& request, const query_options& options,
-                  completion& done) override;
+  bool hold_query(const raft::bytes& /*request*/, const query_options& /*options*/,
+                  completion& /*done*/) override {
+    return false;
+  }
+  [[nodiscard]] bool is_wait(std::string_view query) const override;
+  std::function<void()> hold_wait(const raft::bytes& request, const query_options& options,
+                                  const completion& done) override;
+  void leader_lost() override { polls_->repeat_all(); }
   [[nodiscard]] error stamp(std::vector<raft::bytes>& commands) override;
-  [[nodiscard]] bool frees_space(std::string_view command) const override;
   [[nodiscard]] bool finishes_deletion(std::string_view command) const override;
   void agreed(const codec::agreement& on) override;
   void configured(const raft::configuration& members) override;
@@ -87,6 +92,7 @@ class shard_gate : public groups::request_gate, public std::enable_shared_from_t
   void observe(const shard_status& status, bool is_reloaded);
 
   [[nodiscard]] const std::shared_ptr<const app_definition>& app() const { return app_; }
+  [[nodiscard]] const host_services& services() const { return node_; }
   [[nodiscard]] waiting_polls& polls() const { return *polls_; }
   [[nodiscard]] worker_host* workers() const { return shared_.workers.get(); }
   [[nodiscard]] std::atomic<int>& led_shards() const { return *shared_.led_shards; }

@@ -10,22 +10,6 @@
 
 namespace troupe::durable {
 
-raft::expected<poll_places::place, error> poll_places::take(const poll_query& query) {
-  const auto full = [](std::string why) {
-    return raft::unexpected(error{error_code::overloaded, std::move(why), {}});
-  };
-  const bool has_room = ++taken_ <= polls_max_;
-  place taken{decltype(place::counted)(&taken_), actors::memory_claim(memory_.get())};
-  // The key is in the poll and in the index of polls.
-  if (!taken.memory.grow_to(poll_bytes + 2 * query.actor.key.size())) {
-    return full("the client memory budget is exhausted; try again");
-  }
-  if (has_room) return taken;
-  return full("this node already holds " + std::to_string(polls_max_) + " polls of the group");
-}
-
-// ---- polls on this node ------------------------------------------------------------------------
-
 struct waiting_polls::poll {
   poll_query query;  ///< with a wait_ms of 0
   completion done;
@@ -36,7 +20,6 @@ struct waiting_polls::poll {
   bool is_cancelled = false;
   bool has_changed = false;                 ///< since the query in flight was sent
   std::optional<schedule::iterator> due{};  ///< nullopt while a query is in flight
-  poll_places::place place{};               ///< until remove()
 
   void end_early() const {
     actors::call_back(done, last_reply ? result(*last_reply) : without_update(query));
@@ -63,16 +46,10 @@ std::function<void()> waiting_polls::add(poll_query query, std::uint64_t timeout
                                timeout_ms - std::min(timeout_ms / 2, last_query_ms)});
   const auto p = std::make_shared<poll>(
       poll{std::move(query), std::move(done), now_ms + wait_ms, now_ms + timeout_ms});
-  auto place = places_->take(p->query);
-  if (!place) {
-    actors::call_back(p->done, raft::unexpected(place.error()));
-    return {};
-  }
   std::unique_lock lock(mutex_);
   // Before the query, so that no commit falls between the reply and the wait.
   auto& of_actor = by_actor_[p->query.actor];
   of_actor.insert(p);
-  p->place = *std::move(place);
   ++size_;
   const bool is_moving = in_flight_ >= queries_max || has_queue();
   // In the queue it may share a query with the actor's other polls.
@@ -125,6 +102,10 @@ void waiting_polls::send_queries(const std::vector<poll_ptr>& polls, std::uint64
   for (const auto at : in_order) {
     send_(raft::bytes(std::string(at->first.first)), {.timeout = at->first.second},
           [self = shared_from_this(), waiting = std::move(at->second)](const result& outcome) {
+            // First, or each batch of the queue would search for the leader in its turn.
+            if (!outcome && outcome.error().code == error_code::no_leader) {
+              self->fail_queued(outcome.error());
+            }
             for (const auto& p : waiting) self->replied(p, outcome);
           });
   }
@@ -158,15 +139,31 @@ void waiting_polls::replied(const poll_ptr& p, result outcome) {
   if (is_next || frees_queue) wake_();
 }
 
+void waiting_polls::fail_queued(const error& why) {
+  std::vector<poll_ptr> failed;
+  std::unique_lock lock(mutex_);
+  while (has_queue()) {
+    const auto& p = failed.emplace_back(due_.begin()->second);
+    due_.erase(*std::exchange(p->due, std::nullopt));
+    remove(p);
+  }
+  lock.unlock();
+  for (const auto& p : failed) actors::call_back(p->done, raft::unexpected(why));
+}
+
+void waiting_polls::repeat_all() {
+  std::unique_lock lock(mutex_);
+  mark_all_changed();
+  const bool is_due = has_queue();
+  lock.unlock();
+  if (is_due) wake_();
+}
+
 void waiting_polls::committed(const commit_summary& summary) {
   std::unique_lock lock(mutex_);
   last_end_.reset();
   if (size_ == 0) return;
-  if (summary.is_reloaded) {
-    for (const auto& [actor, polls] : by_actor_) {
-      for (const auto& p : polls) mark_changed(p);
-    }
-  }
+  if (summary.is_reloaded) mark_all_changed();
   for (const auto& handled : summary.handlers) {
     const auto found = handled.has_changed ? by_actor_.find(handled.actor) : by_actor_.end();
     if (found == by_actor_.end()) continue;
@@ -266,6 +263,12 @@ void waiting_polls::mark_changed(const poll_ptr& p) {
   }
 }
 
+void waiting_polls::mark_all_changed() {
+  for (const auto& [actor, polls] : by_actor_) {
+    for (const auto& p : polls) mark_changed(p);
+  }
+}
+
 void waiting_polls::set_due(const poll_ptr& p, std::uint64_t due_ms) {
   if (p->due) due_.erase(*p->due);
   p->due = due_.emplace(due_ms, p);
@@ -275,59 +278,7 @@ void waiting_polls::remove(const poll_ptr& p) {
   const auto found = by_actor_.find(p->query.actor);
   found->second.erase(p);
   if (found->second.empty()) by_actor_.erase(found);
-  p->place = {};
   --size_;
-}
-
-// ---- polls on other nodes ----------------------------------------------------------------------
-
-struct remote_polls::poll {
-  poll_query query;
-  completion done;
-  poll_places::place place;
-};
-
-std::function<void()> remote_polls::add(const poll_query& query,
-                                        const std::function<void(completion)>& send,
-                                        completion done) {
-  auto place = places_->take(query);
-  if (!place) {
-    actors::call_back(done, raft::unexpected(place.error()));
-    return {};
-  }
-  const auto p = std::make_shared<poll>(poll{query, std::move(done), *std::move(place)});
-  std::unique_lock lock(mutex_);
-  const bool is_released = is_released_;
-  if (!is_released) waiting_.insert(p);
-  lock.unlock();
-  if (is_released) {
-    actors::call_back(
-        p->done, raft::unexpected(error{error_code::shutting_down, "the node is stopping", {}}));
-    return {};
-  }
-  send([self = shared_from_this(), p](result outcome) { self->finish(p, std::move(outcome)); });
-  lock.lock();
-  if (!waiting_.contains(p)) return {};  // rejected by a limit on forwarded polls
-  return [weak_self = weak_from_this(), weak_poll = std::weak_ptr(p)] {
-    const auto self = weak_self.lock();
-    const auto held = weak_poll.lock();
-    if (self && held) self->finish(held, without_update(held->query));
-  };
-}
-
-void remote_polls::release() {
-  std::unique_lock lock(mutex_);
-  is_released_ = true;
-  const auto waiting = waiting_;
-  lock.unlock();
-  for (const auto& p : waiting) finish(p, without_update(p->query));
-}
-
-void remote_polls::finish(const poll_ptr& p, result outcome) {
-  std::unique_lock lock(mutex_);
-  const bool is_first = waiting_.erase(p) != 0;
-  lock.unlock();
-  if (is_first) actors::call_back(std::exchange(p->done, {}), std::move(outcome));
 }
 
 }  // namespace troupe::durable

@@ -1,11 +1,11 @@
-// waiting_polls: holds long polls until their actor changes or their time is over, on this node or
-// on the one that serves their shard. A poll keeps no events: it repeats its query. Reads no clock
-// itself, and is independent of who sent the polls. Thread-safe.
+// waiting_polls: holds the long polls of one replica until their actor changes or their time is
+// over. A poll keeps no events: it repeats its query. Reads no clock itself, and is independent of
+// who sent the polls. Thread-safe.
 //
-//   bound   that of its poll_places; queries_max polls have a query in flight, the others wait
+//   bound   that of the node's wait_table; queries_max polls have a query in flight, the others
+//   wait
 #pragma once
 
-#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -18,42 +18,11 @@
 #include <utility>
 #include <vector>
 
-#include "actors/links/memory_budget.hpp"
 #include "durable/protocol.hpp"
 #include "durable/shard/storage/commit_summary.hpp"
 #include "troupe/group.hpp"
 
 namespace troupe::durable {
-
-/// Limits the waiting polls of one app or store on this node, by number and by the client memory
-/// budget.
-class poll_places {
- public:
-  /// What a poll counts against the budget, apart from its key: its query, completion and places.
-  static constexpr std::uint64_t poll_bytes = 2'048;
-
-  /// Frees its place when it is destroyed or overwritten. It must not outlive its poll_places.
-  struct place {
-    struct count_down {
-      void operator()(std::atomic<std::size_t>* taken) const { --*taken; }
-    };
-    std::unique_ptr<std::atomic<std::size_t>, count_down> counted;
-    actors::memory_claim memory;
-  };
-
-  /// Without `memory`, only the number is limited.
-  explicit poll_places(std::size_t polls_max, std::shared_ptr<actors::memory_budget> memory = {})
-      : polls_max_(polls_max), memory_(std::move(memory)) {}
-
-  /// Error: overloaded.
-  [[nodiscard]] raft::expected<place, error> take(const poll_query& query);
-  [[nodiscard]] std::size_t taken() const { return taken_; }
-
- private:
-  const std::size_t polls_max_;
-  const std::shared_ptr<actors::memory_budget> memory_;
-  std::atomic<std::size_t> taken_{0};
-};
 
 /// Ends a poll early. Without a cursor it is an error, because no reply would let the caller
 /// continue without a gap.
@@ -69,11 +38,11 @@ class waiting_polls : public std::enable_shared_from_this<waiting_polls> {
   using query_sender = std::function<void(raft::bytes request, const query_options&, completion)>;
 
   /// `wake` asks for a call of run(), which must not happen inside it.
-  waiting_polls(std::shared_ptr<poll_places> places, query_sender send, std::function<void()> wake)
-      : places_(std::move(places)), send_(std::move(send)), wake_(std::move(wake)) {}
+  waiting_polls(query_sender send, std::function<void()> wake)
+      : send_(std::move(send)), wake_(std::move(wake)) {}
 
   /// Returns a function that cancels the poll: it completes with its last reply, or with the reply
-  /// to its query in flight. Empty if the poll was rejected.
+  /// to its query in flight.
   std::function<void()> add(poll_query query, std::uint64_t timeout_ms, std::uint64_t now_ms,
                             completion done);
   /// Call it once queries see the commit.
@@ -82,6 +51,8 @@ class waiting_polls : public std::enable_shared_from_this<waiting_polls> {
   /// is {key_watch, a key} or {prefix_watch, a prefix}. `end` is the cursor after the commit. A
   /// poll skips the commits that did not concern it, so those cost it nothing and cannot expire it.
   void keys_changed(const std::vector<std::string>& keys, const event_cursor& end);
+  /// Every poll repeats its query. If one of them finds no leader, those in the queue fail too.
+  void repeat_all();
   /// Repeats the queries that are due, and returns when to call it again; never_ms if none waits.
   /// A poll that had to wait for too long completes without an update.
   std::uint64_t run(std::uint64_t now_ms);
@@ -98,15 +69,16 @@ class waiting_polls : public std::enable_shared_from_this<waiting_polls> {
   void send_queries(const std::vector<poll_ptr>& polls, std::uint64_t now_ms);
   void replied(const poll_ptr& p, result outcome);
   void cancel(const poll_ptr& p);
+  void fail_queued(const error& why);
   // With the mutex held.
   void mark_changed(const poll_ptr& p);
+  void mark_all_changed();
   void mark_prefixes_of(const std::string& key);
   void skip_unrelated_events(poll& p) const;
   void set_due(const poll_ptr& p, std::uint64_t due_ms);
   void remove(const poll_ptr& p);
   [[nodiscard]] bool has_queue() const { return !due_.empty() && due_.begin()->first == 0; }
 
-  const std::shared_ptr<poll_places> places_;
   const query_sender send_;
   const std::function<void()> wake_;
   mutable std::mutex mutex_;
@@ -116,29 +88,6 @@ class waiting_polls : public std::enable_shared_from_this<waiting_polls> {
   std::size_t size_ = 0;
   std::size_t in_flight_ = 0;
   std::optional<error_code> released_with_;
-};
-
-/// The polls that wait on other nodes, so that their callers can end them early. Each holds a place
-/// until the other node has responded. Create it with std::make_shared.
-class remote_polls : public std::enable_shared_from_this<remote_polls> {
- public:
-  explicit remote_polls(std::shared_ptr<poll_places> places) : places_(std::move(places)) {}
-
-  /// Calls `send` unless the poll is rejected. See waiting_polls::add() for the result.
-  std::function<void()> add(const poll_query& query, const std::function<void(completion)>& send,
-                            completion done);
-  /// Completes each poll without an update. Later ones fail with shutting_down.
-  void release();
-
- private:
-  struct poll;
-  using poll_ptr = std::shared_ptr<poll>;
-  void finish(const poll_ptr& p, result outcome);
-
-  const std::shared_ptr<poll_places> places_;
-  std::mutex mutex_;
-  std::set<poll_ptr> waiting_;
-  bool is_released_ = false;
 };
 
 }  // namespace troupe::durable

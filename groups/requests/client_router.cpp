@@ -6,6 +6,7 @@
 
 #include "actors/alarm.hpp"
 #include "actors/deadline.hpp"
+#include "groups/requests/next_hop.hpp"
 
 namespace troupe::groups {
 
@@ -121,7 +122,7 @@ void ask(router_self self, client_request& r) {
   auto request = r.request;
   request.timeout_ms = left_ms;
   request.forwarded = true;  // we follow "not leader" ourselves: one hop less from then on
-  const auto deadline = r.deadline;
+  const auto deadline = request.after ? deadline_after(r.deadline, wait_reply_margin) : r.deadline;
   const bool changes = codec::changes_state(request);
   auto group_id = wants_group_id(request) ? std::make_shared<raft::group_id>() : nullptr;
   auto done = [me = client_router_actor(self), asked = std::move(r), node, group_id,

@@ -8,6 +8,7 @@
 
 #include "actors/alarm.hpp"
 #include "actors/deadline.hpp"
+#include "codec/feature.hpp"
 #include "groups/group_placement.hpp"
 #include "groups/requests/asked_leaders.hpp"
 #include "groups/requests/routed_request.hpp"
@@ -29,11 +30,23 @@ constexpr std::chrono::milliseconds pause_after(std::uint32_t pauses) {
   return std::chrono::milliseconds{pauses < 50 ? 20 : 200};
 }
 
-/// A node accepts 16,384 pending requests on a connection. Queries that wait must leave room for
-/// writes, messages between shards and clock samples.
-std::uint32_t waits_per_node_max(const node_facts& facts) {
-  return std::clamp(facts.requests_max / 8, 1U, 8'192U);
-}
+/// A node accepts 16,384 pending requests on a connection. The rest is for clock samples and the
+/// other requests between nodes that pass no forwarder.
+constexpr request_places::amount hop_places{.requests = 15'000};
+constexpr request_places::amount hop_reserve{.requests = 1'000};
+
+/// Lets the link cancel the query of a wait that has ended.
+class forwarded_promise final : public actors::promise {
+ public:
+  /// `wait` may be null.
+  forwarded_promise(completion done, actors::shared_error lost, wait_ptr wait)
+      : promise(std::move(done), std::move(lost)), wait_(std::move(wait)) {}
+
+  [[nodiscard]] bool is_abandoned() const override { return wait_ && wait_->is_ended(); }
+
+ private:
+  const wait_ptr wait_;
+};
 
 /// Writes up to `newest` that another node than `leader` was asked for.
 struct doubt {
@@ -55,8 +68,7 @@ struct forwarder_state {
   forwarder_options options;
   std::multimap<clock::time_point, routed_ptr> waiting;
   std::unordered_map<std::string, known_group> known;  ///< only names of groups that existed
-  /// Each query that waits on a node holds a copy, so the use count is their number.
-  std::map<raft::node_id, std::shared_ptr<void>> waits;
+  std::map<raft::node_id, std::shared_ptr<request_places>> places;
   std::shared_ptr<asked_leaders> asked = std::make_shared<asked_leaders>();
   std::multimap<clock::time_point, doubt> doubts;
   actors::alarm next;
@@ -86,22 +98,29 @@ raft::node_id other_node_at(const node_facts& facts, const std::string& wanted) 
   return {};
 }
 
-void send_over_link(const actors::peer_links& links, hop next, codec::request r,
-                    clock::time_point now, clock::time_point deadline, completion done) {
+void send_over_link(const forwarder_options& options, const routed_request& p,
+                    clock::time_point now, completion done) {
   // A link that is restarted may have sent the request.
   static const auto lost_write = std::make_shared<const error>(
       error{error_code::outcome_unknown, "the link to the leader was restarted", {}});
   static const auto lost_read = std::make_shared<const error>(
       error{error_code::read_timed_out, "the link to the leader was restarted", {}});
-  r.timeout_ms = milliseconds_left(now, deadline);
+  const auto next = p.facts.last;
+  auto r = p.request;
+  r.timeout_ms = milliseconds_left(now, p.deadline);
   r.forwarded = !next.is_relay;
-  const auto link = links.find(next.to);
+  const auto link = options.links->find(next.to);
   if (!link || r.timeout_ms == 0) {
     return done(raft::unexpected(error{
         error_code::unreachable, "node " + to_string(next.to) + " was not reached in time", {}}));
   }
-  auto promised = std::make_shared<actors::promise>(
-      std::move(done), codec::changes_state(r) ? lost_write : lost_read);
+  const auto& facts = *options.facts;
+  const bool can_cancel = p.wait && codec::supports(facts.nodes->connected_level(facts.level_max),
+                                                    codec::feature::cancelled_waits);
+  auto promised = std::make_shared<forwarded_promise>(
+      std::move(done), codec::changes_state(r) ? lost_write : lost_read,
+      can_cancel ? p.wait : nullptr);
+  const auto deadline = r.after ? deadline_after(p.deadline, wait_reply_margin) : p.deadline;
   send(*link, actors::forward_request{std::move(r), deadline, std::move(promised)});
 }
 
@@ -119,8 +138,12 @@ void give_up(routed_request& p, const std::string& why = {}) {
 
 /// Puts the request aside. After a pause, the local replica or the directory knows more.
 void wait(self_pointer self, routed_ptr p, const std::string& why = {}) {
-  const auto again = self->clock().now() + pause_after(p->pauses++);
-  if (p->deadline <= again) return give_up(*p, why);
+  const auto now = self->clock().now();
+  const auto again = now + pause_after(p->pauses++);
+  const auto election_timeout = self->state.options.facts->election_timeout();
+  if (p->deadline <= again || (p->wait && p->search.is_over(p->facts, now, election_timeout))) {
+    return give_up(*p, why);
+  }
   p->facts.stage = request_stage::due;
   p->facts.hops = 0;
   self->state.waiting.emplace(again, std::move(p));
@@ -206,18 +229,18 @@ known_way remembered_way(self_pointer self, const routed_request& p) {
 /// The reply arrives on the link's turn, and in the usual case goes straight to the caller.
 void ask(self_pointer self, const routed_ptr& p, std::string group, bool is_expected) {
   auto& state = self->state;
-  const auto& facts = *state.options.facts;
   const auto next = p->facts.last;
-  std::shared_ptr<void> place;
-  if (p->may_wait) {
-    auto& waits = state.waits[next.to];
-    if (!waits) waits = std::make_shared<char>();
-    if (std::cmp_greater(waits.use_count(), waits_per_node_max(facts))) {
-      return p->fail(error_code::overloaded,
-                     "this node forwards at most " + std::to_string(waits_per_node_max(facts)) +
-                         " requests that wait, such as watches, to node " + to_string(next.to));
-    }
-    place = waits;
+  if (auto why = p->wait ? p->wait->forward_to(next.to) : error{}; why.code != error_code::ok) {
+    return p->finish(raft::unexpected(std::move(why)));
+  }
+  auto& places = state.places[next.to];
+  if (!places) places = std::make_shared<request_places>(hop_places, hop_reserve);
+  p->hop_place = places->take(p->request.group, 0);
+  if (!p->hop_place) {
+    return p->fail(error_code::overloaded,
+                   "this node forwards at most " + std::to_string(hop_places.requests) +
+                       " requests to node " + to_string(next.to) + " at once, and group " +
+                       shown_name(*p) + " has its share");
   }
   ++p->facts.hops;
   if (p->trace) {
@@ -229,9 +252,9 @@ void ask(self_pointer self, const routed_ptr& p, std::string group, bool is_expe
   const auto name =
       is_named && codec::changes_state(p->request) ? state.asked->add(group, next.to, p) : 0;
   auto replied = [me = forwarder_actor(self), p, group = std::move(group), is_expected, is_named,
-                  name, place = std::move(place),
-                  asked = name == 0 ? nullptr : state.asked](result outcome) mutable {
-    place.reset();
+                  name, asked = name == 0 ? nullptr : state.asked](result outcome) {
+    p->hop_place.reset();
+    if (p->wait) p->wait->returned();
     if (asked && !asked->take(group, name)) return;
     const auto code = outcome ? error_code::ok : outcome.error().code;
     if (is_own(*p) && may_repeat(code, !is_named)) {
@@ -244,8 +267,7 @@ void ask(self_pointer self, const routed_ptr& p, std::string group, bool is_expe
     }
     p->finish(std::move(outcome));
   };
-  send_over_link(*state.options.links, next, p->request, self->clock().now(), p->deadline,
-                 std::move(replied));
+  send_over_link(state.options, *p, self->clock().now(), std::move(replied));
 }
 
 /// For the actions `send` and `redirect`.
@@ -307,6 +329,7 @@ bool check_name(self_pointer self, const routed_ptr& p) {
 /// `why` is the cause of a wait.
 void take_step(self_pointer self, const routed_ptr& p, const known_way& known,
                const std::string& why = {}) {
+  if (p->wait && p->wait->is_ended()) return;
   const auto stage = p->facts.stage;
   // Where a declined write or a failed request goes does not depend on the replica.
   const bool is_on_its_way = stage == request_stage::failed ||

@@ -11,10 +11,11 @@
 //   sends    forward_request to peer links; offers requests to the local replica after a pause
 //   blocks   no
 //   bound    every request has a deadline, and holds a place (routed_request.hpp);
-//            an eighth of node_facts.requests_max may be queries that wait on any one node;
+//            groups share the requests that any one node may have (request_places.hpp);
 //            each change of a leader is remembered for an election timeout
 //   gives up a write that a former leader was asked for, with an unknown outcome: at once when its
-//            node is silent, else after an election timeout, as it may still answer
+//            node is silent, else after an election timeout, as it may still answer;
+//            a wait that finds no leader (leader_search in route_rules.hpp)
 #pragma once
 
 #include <memory>

@@ -1,5 +1,7 @@
 #include "groups/requests/inbound_service.hpp"
 
+#include <charconv>
+
 #include "codec/address.hpp"
 #include "codec/session_codec.hpp"
 #include "groups/requests/write_trace.hpp"
@@ -131,7 +133,8 @@ void inbound_service::requests(std::vector<codec::request> arrived,
       if (filter_) done = filter_(*client, r, std::move(done));
     }
     request_origin origin{.source = r.forwarded ? request_source::peer : request_source::relay,
-                          .together = &together};
+                          .together = &together,
+                          .connection = sink->connection()};
     if (client != nullptr) {
       origin.source = request_source::client;
       origin.user = &user;
@@ -154,6 +157,10 @@ void inbound_service::dispatch(codec::request&& r, request_origin origin, comple
     return done(response{raft::bytes(codec::encode_members(members)), {}, {}});
   }
   if (r.service == codec::service_kind::part) {
+    if (r.part == codec::cancel_part) {
+      cancel_wait(r, origin.connection);
+      return done(response{});
+    }
     if (parts_) return parts_->answer(r.part, std::move(r.data), std::move(done));
     return done(raft::unexpected(error{error_code::unknown_group, "no server components", {}}));
   }
@@ -165,11 +172,18 @@ void inbound_service::dispatch(codec::request&& r, request_origin origin, comple
   } else if (r.kind == codec::request_kind::propose_session) {
     if (const auto sent = codec::decode_session(r.data); !sent) return reject(sent.error());
   }
-  // The sender asks again if it has time left. One that has gone keeps its place no longer.
+  // The sender asks again if it has time left. So a wait also ends if no cancellation arrives.
   constexpr std::uint32_t wait_ms_max = 60'000;
   if (r.after) r.timeout_ms = std::min(r.timeout_ms, wait_ms_max);
   if (r.trace) origin.trace = continue_trace(*r.trace, done);
   backend_->submit(std::move(r), std::move(origin), std::move(done));
+}
+
+void inbound_service::cancel_wait(const codec::request& r, std::uint64_t connection) const {
+  const auto digits = r.data.view();
+  std::uint64_t id = 0;
+  std::from_chars(digits.data(), digits.data() + digits.size(), id);
+  if (digits == std::to_string(id)) backend_->waits()->cancel(connection, id);
 }
 
 void inbound_service::ask_catalog(const codec::request& r, completion done) const {

@@ -37,6 +37,7 @@ class inbound_service : public actors::peer_service {
   void messages(std::vector<codec::group_message> arrived) override;
   void requests(std::vector<codec::request> arrived,
                 const std::shared_ptr<actors::reply_sink>& sink) override;
+  void closed(std::uint64_t connection) override { backend_->waits()->close(connection); }
   /// From now on, with an error on which others ask another node; messages still pass.
   void refuse_requests() { is_closed_ = true; }
 
@@ -60,6 +61,7 @@ class inbound_service : public actors::peer_service {
   void ask_catalog(const codec::request& r, completion done) const;
   void note(rejection rejected) const;
   void dispatch(codec::request&& r, request_origin origin, completion done);
+  void cancel_wait(const codec::request& r, std::uint64_t connection) const;
   void take_snapshot_part(const codec::request& r, completion done);
 
   std::shared_ptr<const node_facts> facts_;

@@ -58,30 +58,37 @@ bool screen(routed_request& p, request_gate& gate, const std::string* user) {
 local_backend::local_backend(std::shared_ptr<const node_facts> facts,
                              std::shared_ptr<local_groups> groups,
                              std::function<clock::time_point()> now)
-    : node_(std::make_shared<request_context>()), now_(std::move(now)) {
-  node_->facts = std::move(facts);
-  node_->groups = std::move(groups);
-}
+    : node_(std::make_shared<request_context>(std::move(facts), std::move(groups))),
+      now_(std::move(now)) {}
 
 void local_backend::route_to_shards(const node_parts& node) {
   node_->router = node.router;
   node_->placement = node.placement;
 }
 
-void local_backend::submit(codec::request&& request, request_origin origin, completion done) {
+void local_backend::submit(codec::request&& request, request_origin origin, completion done) const {
   auto* const together = origin.together;
   if (together != nullptr && !together->now) together->now = now_();
   const auto now = together != nullptr ? *together->now : now_();
   routed_request p(node_, std::move(request), origin.source, now, std::move(done));
   p.trace = std::move(origin.trace);
   if (p.trace) p.trace->reached("proposed to " + p.request.group);
+  p.wait = std::move(origin.wait);
   if (!fits_in_frame(p)) return;
+  const bool may_begin_wait =
+      is_query(p.facts.type) && p.request.kind != codec::request_kind::service && !p.wait;
 
   auto entry = together != nullptr ? together->newest() : nullptr;
   if (!entry || !is_addressed_to(p.request, *entry)) entry = find_group(*node_->groups, p.request);
   if (next_route_step(p.facts, replica_of(entry)).action == route_action::route) {
     // Only the directory can find a group, and only by its name.
     if (node_->placement && !p.request.group.empty()) {
+      // Other senders are redirected.
+      const bool is_sent_on = pass_on(origin.source, {}).action == route_action::send;
+      const bool is_wait =
+          may_begin_wait && is_sent_on &&
+          (p.request.after || node_->placement->may_wait(p.request.group, p.request.data.view()));
+      if (is_wait && !p.begin_wait(origin.user, origin.connection)) return;
       return std::move(p).route(request_stage::unserved);
     }
     return p.fail(error_code::unknown_group,
@@ -98,6 +105,10 @@ void local_backend::submit(codec::request&& request, request_origin origin, comp
     if (is_entrusted && can_screen && !is_query(p.facts.type))
       p.facts.from = request_source::program;
   }
+  const auto* const gate = may_begin_wait ? entry->gate() : nullptr;
+  const bool is_wait = gate != nullptr ? gate->is_wait(p.request.data.view())
+                                       : may_begin_wait && p.request.after.has_value();
+  if (is_wait && !p.begin_wait(origin.user, origin.connection)) return;
   std::move(p).offer(entry, now, together);
 }
 
@@ -122,12 +133,17 @@ void local_backend::propose(const std::string& group, raft::bytes command,
 
 void local_backend::query(const std::string& group, raft::bytes request,
                           const query_options& options, completion done) {
+  query(group, std::move(request), options, nullptr, std::move(done));
+}
+
+void local_backend::query(const std::string& group, raft::bytes request,
+                          const query_options& options, wait_ptr wait, completion done) const {
   using kind = codec::request_kind;
   if (auto* const call = actors::processor_call::current()) call->note_request();
   auto r = request_of(options.consistency == consistency::local ? kind::query_local : kind::query,
                       group, std::move(request), options.timeout);
   r.after = options.after;
-  submit(std::move(r), {}, std::move(done));
+  submit(std::move(r), {.wait = std::move(wait)}, std::move(done));
 }
 
 void local_backend::transfer(const std::string& group, const std::string& peer,
@@ -161,6 +177,24 @@ void local_backend::barrier(const std::string& group, std::chrono::milliseconds 
   auto r = request_of(codec::request_kind::service, group, {}, timeout);
   r.service = codec::service_kind::barrier;
   submit(std::move(r), {}, std::move(done));
+}
+
+std::function<void()> wait_for_index(const group& of, const std::string& account,
+                                     raft::bytes request, const query_options& options,
+                                     completion done) {
+  const auto* const node = dynamic_cast<const local_backend*>(of.backend());
+  if (node == nullptr) {
+    of.query(std::move(request), options, std::move(done));
+    return {};
+  }
+  const auto wait =
+      node->waits()->add({.account = account,
+                          .group = std::string(codec::split_exact_name(of.name()).name),
+                          .bytes = request.size()},
+                         std::move(done));
+  if (!wait) return {};
+  node->query(of.name(), std::move(request), options, wait, wait->finisher());
+  return wait->canceller();
 }
 
 }  // namespace troupe::groups

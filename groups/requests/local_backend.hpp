@@ -19,6 +19,8 @@ struct request_origin {
   const std::string* user = nullptr;
   /// If set, the request reaches its replica only with gathered_requests::hand_over().
   gathered_requests* together = nullptr;
+  std::uint64_t connection = 0;  ///< see wait_request
+  wait_ptr wait{};               ///< set if the sender has entered it in the wait_table itself
 };
 
 class local_backend : public timed_backend {
@@ -28,17 +30,19 @@ class local_backend : public timed_backend {
 
   /// Call it before the first request. Without it, what a local replica does not take fails.
   void route_to_shards(const node_parts& node);
-  /// A graceful shutdown has begun: queries no longer wait for an index.
-  void drain() { node_->waiting->drain(); }
+  [[nodiscard]] const std::shared_ptr<wait_table>& waits() const { return node_->waits; }
   /// From now on every request is told that the node is stopping.
   void stop() { node_->is_stopping = true; }
 
-  void submit(codec::request&& request, request_origin origin, completion done);
+  void submit(codec::request&& request, request_origin origin, completion done) const;
 
   void propose(const std::string& group, raft::bytes command, const propose_options& options,
                completion done) override;
   void query(const std::string& group, raft::bytes request, const query_options& options,
              completion done) override;
+  /// For the query of a `wait` that the caller has added to waits(). `done` must finish that.
+  void query(const std::string& group, raft::bytes request, const query_options& options,
+             wait_ptr wait, completion done) const;
   /// With `from` a peer, it fails unless this node leads.
   void transfer(const std::string& group, const std::string& peer,
                 std::chrono::milliseconds timeout, completion done,
@@ -56,5 +60,11 @@ class local_backend : public timed_backend {
   const std::shared_ptr<request_context> node_;
   std::function<clock::time_point()> now_;  ///< what deadlines are counted from
 };
+
+/// Like group::query() with query_options::after, for a client of this `account`. Returns a
+/// function that ends the wait, which may be empty.
+[[nodiscard]] std::function<void()> wait_for_index(const group& of, const std::string& account,
+                                                   raft::bytes request,
+                                                   const query_options& options, completion done);
 
 }  // namespace troupe::groups

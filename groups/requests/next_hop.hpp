@@ -3,6 +3,7 @@
 #pragma once
 
 #include <algorithm>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <vector>
@@ -11,6 +12,10 @@
 #include "troupe/error.hpp"
 
 namespace troupe::groups {
+
+/// How long after its deadline a link still awaits the reply to a query with `after`. Only the node
+/// that holds the query can say that its time has passed without a change.
+inline constexpr std::chrono::milliseconds wait_reply_margin{1'000};
 
 struct hop {
   raft::node_id to;       ///< none: no node can be asked now

@@ -20,6 +20,7 @@
 // use them to bring the local replica up to date.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 
 #include "groups/requests/next_hop.hpp"
@@ -157,5 +158,31 @@ inline route_step next_route_step(const request_facts& request, const local_repl
   return knows_leader ? pass_on(request.from, known)
                       : route_step{route_action::check_name, {}, known.is_cut_off};
 }
+
+/// How long a wait goes on while no replica with a leader holds it. Its caller should ask another
+/// node then, which may see the changes that this one misses.
+class leader_search {
+ public:
+  using time_point = std::chrono::steady_clock::time_point;
+
+  /// Call it before each pause. True once the pauses have lasted for four election timeouts.
+  [[nodiscard]] bool is_over(const request_facts& request, time_point now,
+                             std::chrono::milliseconds election_timeout) {
+    // A replica that is cut off takes up to two timeouts to notice. Another node that has found no
+    // leader may have searched for longer.
+    const bool has_searched =
+        request.stage == request_stage::failed && request.failure == error_code::no_leader;
+    const bool was_held = now - last_pause_ > 2 * election_timeout && !has_searched;
+    if (!has_begun_ || was_held) begin_ = now;
+    has_begun_ = true;
+    last_pause_ = now;
+    return now - begin_ >= 4 * election_timeout;
+  }
+
+ private:
+  time_point begin_;
+  time_point last_pause_;
+  bool has_begun_ = false;
+};
 
 }  // namespace troupe::groups

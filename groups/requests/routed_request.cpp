@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "actors/deadline.hpp"
-#include "groups/group_placement.hpp"
 #include "groups/replicas/control.hpp"
 #include "groups/requests/write_trace.hpp"
 #include "groups/tables/peer_names.hpp"
@@ -27,6 +26,17 @@ consistency consistency_for(request_type type) {
 }
 
 }  // namespace
+
+request_context::request_context(std::shared_ptr<const node_facts> node,
+                                 std::shared_ptr<const local_groups> table)
+    : facts(std::move(node)),
+      groups(std::move(table)),
+      waits(std::make_shared<wait_table>(wait_table::limits{
+          .forwarded_waits_max = std::clamp<std::size_t>(
+              facts->requests_max / 8, 1, wait_table::limits{}.forwarded_waits_max)})),
+      routed(std::make_shared<request_places>(
+          request_places::amount{facts->requests_max, facts->request_bytes_max},
+          request_places::amount{facts->requests_max / 4, facts->request_bytes_max / 4})) {}
 
 request_type type_of(const codec::request& r) {
   using enum codec::request_kind;
@@ -95,13 +105,23 @@ void routed_request::finish(result outcome) noexcept {
   actors::call_back(std::exchange(done_, nullptr), std::move(outcome));
 }
 
+bool routed_request::begin_wait(const std::string* account, std::uint64_t connection) {
+  auto node = std::exchange(node_, nullptr);  // `done_` belongs to the wait from here on
+  wait = node->waits->add({.account = account != nullptr ? *account : std::string(),
+                           .group = request.group,
+                           .bytes = request.data.size(),
+                           .connection = connection,
+                           .id = request.id},
+                          std::move(done_));
+  if (!wait) return false;
+  done_ = wait->finisher();
+  node_ = std::move(node);
+  return true;
+}
+
 void routed_request::leave_place() {
-  if (place_ == place::of_group) entry_->leave(place_bytes_);
-  if (place_ == place::of_node) {
-    --node_->routed;
-    node_->routed_bytes -= place_bytes_;
-  }
-  place_ = place::none;
+  if (const auto bytes = std::exchange(group_place_, std::nullopt)) entry_->leave(*bytes);
+  node_place_.reset();
 }
 
 // ---- to the replica ----------------------------------------------------------------------------
@@ -111,7 +131,8 @@ class routed_request::attempt final : public actors::promise {
  public:
   explicit attempt(routed_request&& offered)
       : promise([this](result outcome) { ended(std::move(outcome)); }, nullptr),
-        record(std::move(offered)) {}
+        record(std::move(offered)),
+        wait_(record.wait) {}
   attempt(const attempt&) = delete;
   attempt& operator=(const attempt&) = delete;
   /// Restarts are routine, as after each installed snapshot, and drop what is in the mailbox.
@@ -120,6 +141,11 @@ class routed_request::attempt final : public actors::promise {
   void decline(raft::node_id leader) override {
     if (!close()) return;
     actors::call_back([&] { std::move(record).route(request_stage::declined, leader); });
+  }
+
+  [[nodiscard]] bool is_abandoned() const override { return wait_ && wait_->is_ended(); }
+  void on_abandoned(const std::function<void()>& notify) override {
+    if (wait_) wait_->on_end(notify);
   }
 
   routed_request record;
@@ -134,11 +160,13 @@ class routed_request::attempt final : public actors::promise {
     }
     record.finish(std::move(outcome));
   }
+
+  const wait_ptr wait_;  ///< another thread may move the record
 };
 
 /// False if the request has failed.
 bool routed_request::admit(const group_entry_ptr& to) {
-  if (place_ == place::of_waiting || (place_ == place::of_group && entry_ == to)) {
+  if (wait || (group_place_ && entry_ == to)) {
     entry_ = to;
     return true;
   }
@@ -147,12 +175,12 @@ bool routed_request::admit(const group_entry_ptr& to) {
   if (facts.type == request_type::control) return true;  // it may be what frees a full group
   const auto count_max = node_->facts->requests_max;
   const auto bytes_max = node_->facts->request_bytes_max;
-  place_bytes_ = request.data.size();
+  const auto bytes = request.data.size();
   const auto* const gate = to->gate();
-  if (to->admit(place_bytes_, count_max, bytes_max) ||
+  if (to->admit(bytes, count_max, bytes_max) ||
       (gate != nullptr && gate->releases_replies(request.data.view()) &&
-       to->admit(place_bytes_, 2 * std::min(count_max, UINT32_MAX / 2), 2 * bytes_max))) {
-    place_ = place::of_group;
+       to->admit(bytes, 2 * std::min(count_max, UINT32_MAX / 2), 2 * bytes_max))) {
+    group_place_ = bytes;
     return true;
   }
   fail(error_code::overloaded,
@@ -174,6 +202,11 @@ bool routed_request::is_taken_by_gate(clock::time_point now) {
   }
   const query_options options{std::chrono::milliseconds{milliseconds_left(now, deadline)},
                               consistency_for(facts.type)};
+  if (wait && gate->is_wait(request.data.view())) {
+    node_.reset();
+    wait->on_end(gate->hold_wait(request.data, options, std::exchange(done_, nullptr)));
+    return true;
+  }
   const bool is_held = (facts.from == request_source::client &&
                         gate->hold_client_query(request.data, options, done_)) ||
                        gate->hold_query(request.data, options, done_);
@@ -183,27 +216,12 @@ bool routed_request::is_taken_by_gate(clock::time_point now) {
   return true;
 }
 
-/// False if the request has failed.
-bool routed_request::await_index() {
-  if (place_ == place::of_waiting) return true;
-  leave_place();
-  const auto node = std::exchange(node_, nullptr);  // `done_` belongs to the promise from here on
-  auto promised = node->waiting->admit(request.data.size(), std::move(done_), entry_->not_taken());
-  if (!promised) return false;
-  done_ = [promised = std::move(promised)](result outcome) {
-    promised->answer(std::move(outcome));
-  };
-  node_ = node;
-  place_ = place::of_waiting;
-  return true;
-}
-
 void routed_request::offer(const group_entry_ptr& to, clock::time_point now,
                            gathered_requests* together) && {
   if (node_->is_stopping) return fail(error_code::shutting_down, "the node is stopping");
   if (to->is_of_kind()) request.group_id = is_pinned ? to->id() : raft::group_id{};
   if (!admit(to)) return;
-  if (is_query(facts.type) && (is_taken_by_gate(now) || (request.after && !await_index()))) return;
+  if (is_query(facts.type) && is_taken_by_gate(now)) return;
 
   const auto offered = std::make_shared<attempt>(std::move(*this));
   const auto& record = offered->record;
@@ -263,26 +281,17 @@ void routed_request::route(request_stage stage, raft::node_id leader) && {
   // Without a forwarder, the destructor fails the request.
   const auto p = std::make_shared<routed_request>(std::move(*this));
   if (!router) return;
-  auto& node = *p->node_;
-  const bool is_own = p->facts.from == request_source::program;
+  const auto& node = *p->node_;
   p->facts.stage = stage;
-  p->may_wait =
-      is_own && is_query(p->facts.type) &&
-      (p->request.after ||
-       (node.placement && node.placement->may_wait(p->request.group, p->request.data.view())));
-  if (p->place_ == place::none) {
-    const auto count_max = node.facts->requests_max;
-    const auto bytes_max = node.facts->request_bytes_max;
-    p->place_ = place::of_node;
-    p->place_bytes_ = is_own ? p->request.data.size() : 0;  // the connection counts the others
-    const bool is_few = ++node.routed <= count_max - (p->may_wait ? count_max / 2 : 0);
-    const bool is_small =
-        (node.routed_bytes += p->place_bytes_) <= bytes_max / (p->may_wait ? 2 : 1);
-    if (!is_few || !is_small) {
+  if (!p->wait && !p->group_place_ && !p->node_place_) {
+    // The connection counts the bytes of the others.
+    const bool is_own = p->facts.from == request_source::program;
+    p->node_place_ = node.routed->take(p->request.group, is_own ? p->request.data.size() : 0);
+    if (!p->node_place_) {
       return p->fail(error_code::overloaded,
-                     "this node forwards at most " + std::to_string(count_max) + " requests and " +
-                         std::to_string(bytes_max) +
-                         " bytes at once, and half as many that wait, such as watches");
+                     "this node forwards at most " + std::to_string(node.facts->requests_max) +
+                         " requests and " + std::to_string(node.facts->request_bytes_max) +
+                         " bytes at once, and group '" + p->request.group + "' has its share");
     }
   }
   actors::send(*router, groups::route{p, leader});

@@ -4,8 +4,8 @@
 //
 //   bound    a request holds one place: among its group's, once the replica has been offered it,
 //            and before that among the node's. Each has node_facts.requests_max places of
-//            request_bytes_max in total. Queries that may wait get half of the node's, and those
-//            that wait for an index here have a limit of their own (waiting_queries.hpp)
+//            request_bytes_max in total, and groups share the node's (request_places.hpp). A query
+//            that may wait has its place in the wait_table instead
 #pragma once
 
 #include <atomic>
@@ -15,8 +15,9 @@
 #include <optional>
 
 #include "codec/request_codec.hpp"
+#include "groups/requests/request_places.hpp"
 #include "groups/requests/route_rules.hpp"
-#include "groups/requests/waiting_queries.hpp"
+#include "groups/requests/wait_table.hpp"
 #include "groups/tables/local_groups.hpp"
 #include "groups/tables/node_parts.hpp"
 
@@ -24,13 +25,15 @@ namespace troupe::groups {
 
 /// What the requests of a node share. They may outlive its backend.
 struct request_context {
-  std::shared_ptr<const node_facts> facts;
-  std::shared_ptr<const local_groups> groups;
+  request_context(std::shared_ptr<const node_facts> node,
+                  std::shared_ptr<const local_groups> table);
+
+  const std::shared_ptr<const node_facts> facts;
+  const std::shared_ptr<const local_groups> groups;
   std::shared_ptr<const actors::published<forwarder_actor>> router{};  ///< may be null
   std::shared_ptr<const group_placement> placement{};                  ///< may be null
-  std::shared_ptr<waiting_queries> waiting = std::make_shared<waiting_queries>();
-  std::atomic<std::uint32_t> routed{0};  ///< the node's places in use
-  std::atomic<std::uint64_t> routed_bytes{0};
+  const std::shared_ptr<wait_table> waits;
+  const std::shared_ptr<request_places> routed;  ///< the node's places
   std::atomic<bool> is_stopping{false};
 };
 
@@ -79,6 +82,9 @@ class routed_request {
     finish(raft::unexpected(error{code, std::move(message), std::move(leader)}));
   }
 
+  /// Enters it in the node's wait_table. False if it has failed.
+  [[nodiscard]] bool begin_wait(const std::string* account, std::uint64_t connection);
+
   // These two move the record.
 
   /// Hands it to the replica, or adds it to `together`. The replica takes it and completes it, or
@@ -92,29 +98,29 @@ class routed_request {
   request_facts facts;
   clock::time_point deadline;
   trace_ptr trace;
-  bool is_pinned;         ///< it must not reach a later group of the same name
-  bool may_wait = false;  ///< a query that another node may hold for long
+  bool is_pinned;  ///< it must not reach a later group of the same name
+  wait_ptr wait;   ///< null unless it is a query that may wait
 
   // Only for the forwarder.
   bool is_named = false;  ///< the replica has named the way, which is therefore no guess
   bool has_current_directory = false;
   std::uint32_t pauses = 0;
+  request_places::place hop_place;  ///< among the requests that one other node has
+  leader_search search;             ///< of a wait
 
  private:
   class attempt;
-  enum class place : std::uint8_t { none, of_node, of_group, of_waiting };
 
   [[nodiscard]] bool admit(const group_entry_ptr& to);
   [[nodiscard]] bool is_taken_by_gate(clock::time_point now);
-  [[nodiscard]] bool await_index();
   void leave_place();
 
   std::shared_ptr<request_context> node_;  ///< null once it is finished or moved
   completion done_;
   clock::time_point came_;
   group_entry_ptr entry_;  ///< the last that it was offered to
-  place place_ = place::none;
-  std::size_t place_bytes_ = 0;
+  request_places::place node_place_;
+  std::optional<std::size_t> group_place_;  ///< its bytes, while it has one in `entry_`
 };
 
 }  // namespace troupe::groups

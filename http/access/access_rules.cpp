@@ -84,13 +84,18 @@ std::vector<resource> touched_groups(const request& r, const form_ptr& /*form*/)
   return {finds ? resource_to_use(name, false) : resource_of_groups(name)};
 }
 
+/// A query is one with any method, since its text may be in a body.
+bool is_group_command(const request& r) {
+  return mode_of(r.method) == access_mode::write && r.path.ends_with("/command");
+}
+
 /// The group of a kind that gets a command or a query as text; else empty.
 std::string group_used_by(const request& r) {
-  return group_before(r, mode_of(r.method) == access_mode::write ? "/command" : "/query");
+  return group_before(r, is_group_command(r) ? "/command" : "/query");
 }
 
 std::vector<resource> used_groups(const request& r, const form_ptr& /*form*/) {
-  return {resource_to_use(group_used_by(r), mode_of(r.method) == access_mode::write)};
+  return {resource_to_use(group_used_by(r), is_group_command(r))};
 }
 
 }  // namespace

@@ -19,12 +19,13 @@ void watch_actor(const exchange_ptr& call, const app_ptr& app, const actor_path&
   const auto given = parameters_of_read(call->request());
   if (!given) return call->respond(given.error());
   const auto poll = [app, is_end_user = call->end_user() != nullptr](
-                        durable::poll_query sent, const query_options& options, completion done) {
+                        const std::string& account, durable::poll_query sent,
+                        const query_options& options, completion done) {
     // A page may watch its key before the first call, while the last user's events are stored.
     if (is_end_user && sent.after == durable::event_cursor{}) {
       sent.after = durable::start_of_living_actor;
     }
-    return app->poll(sent, options, std::move(done));
+    return app->poll(account, sent, options, std::move(done));
   };
   const auto to_json = [app, shard, active, name = path.actor.type, form = given->form,
                         is_run = (*type)->is_workflow, &door,
@@ -43,8 +44,7 @@ void watch_actor(const exchange_ptr& call, const app_ptr& app, const actor_path&
                 .poll = poll,
                 .to_json = to_json,
                 .recovery = "query the actor, and watch from the cursor of that response",
-                .need = actor_need_of(call->request(), path, app.get()),
-                .callers = app->callers()},
+                .need = actor_need_of(call->request(), path, app.get())},
                door);
 }
 

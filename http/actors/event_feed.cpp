@@ -1,5 +1,6 @@
 #include "http/actors/event_feed.hpp"
 
+#include <algorithm>
 #include <chrono>
 
 #include "actors/links/backoff.hpp"
@@ -33,13 +34,9 @@ struct event_poll {
   /// Returns a function that ends the wait. It is empty if the poll does not wait.
   // NOLINTNEXTLINE(modernize-use-nodiscard): a caller need not be able to end the wait.
   std::function<void()> send(const std::string& caller, completion done) const {
-    const auto poll = [this](completion then) {
-      return feed.poll(
-          query, {.timeout = std::chrono::milliseconds(query.wait_ms) + poll_margin + timeout},
-          std::move(then));
-    };
-    if (query.wait_ms == 0) return poll(std::move(done));
-    return feed.callers->watch(caller, poll, std::move(done));
+    return feed.poll(caller, query,
+                     {.timeout = std::chrono::milliseconds(query.wait_ms) + poll_margin + timeout},
+                     std::move(done));
   }
   [[nodiscard]] response cursor_expired() const {
     return answer_of(
@@ -66,7 +63,7 @@ or_refusal<event_poll> read_poll(const request& r, event_feed feed) {
     const auto cursor = durable::parse_cursor(*text);
     if (!cursor) return raft::unexpected(answer_of(cursor.error()));
     first.after = *cursor;
-    first.wait_ms = static_cast<std::uint32_t>(*wait_ms);
+    first.wait_ms = static_cast<std::uint32_t>(std::min<std::uint64_t>(*wait_ms, wait_max.count()));
   }
   return event_poll{std::move(feed), std::move(first), query.timeout};
 }
@@ -137,7 +134,7 @@ class event_watcher : public std::enable_shared_from_this<event_watcher> {
   }
 
   bool take_turn() {
-    if (!turn_) turn_ = paced_.turns().try_take();
+    if (!turn_) turn_ = paced_.turns().try_take(paced_.tenant());
     return turn_ != nullptr;
   }
 
@@ -145,12 +142,13 @@ class event_watcher : public std::enable_shared_from_this<event_watcher> {
     if (is_gone_) return give_up();
     poll_.query.after = from;
     poll_.query.wait_ms = 0;
-    ticket_ = paced_.turns().wait([self = shared_from_this()](turn_queue::turn granted) {
+    auto poll_again = [self = shared_from_this()](turn_queue::turn granted) {
       self->call_->post([self, granted = std::move(granted)]() mutable {
         self->turn_ = std::move(granted);
         self->poll();
       });
-    });
+    };
+    ticket_ = paced_.turns().wait(std::move(poll_again), paced_.tenant());
   }
 
   void failed(const error& why) {
@@ -236,7 +234,7 @@ class event_watcher : public std::enable_shared_from_this<event_watcher> {
   /// Of a long poll.
   const clock::time_point wait_end_ = clock::now() + std::chrono::milliseconds(poll_.query.wait_ms);
   clock::time_point last_write_;
-  bool is_rejected_ = false;  ///< a new long poll for which no other watch makes room
+  bool is_rejected_ = false;  ///< a new long poll that no other wait gives way to
   bool is_gone_ = false;
   std::function<void()> cancel_poll_;
   std::optional<turn_queue::ticket> ticket_;

@@ -17,14 +17,14 @@ class guard;
 struct event_feed {
   durable::actor_address actor;
   /// Like hosted_app::poll().
-  std::function<std::function<void()>(const durable::poll_query&, const query_options&, completion)>
+  std::function<std::function<void()>(const std::string& account, const durable::poll_query&,
+                                      const query_options&, completion)>
       poll;
   /// An event as JSON. It may fail with too_large beyond `bytes_max`.
   std::function<raft::expected<std::string, error>(std::string_view value, std::size_t bytes_max)>
       to_json;
   std::string_view recovery;  ///< what to do after cursor_expired; a literal
   access_need need;           ///< a watch passes the guard again before it sends events
-  std::shared_ptr<durable::caller_gate> callers;
 };
 
 /// Reads `cursor`, `wait_ms`, `limit`, `timeout_ms` and Last-Event-ID, and responds.

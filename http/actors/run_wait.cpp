@@ -36,7 +36,7 @@ class run_waiter : public std::enable_shared_from_this<run_waiter> {
         app_(std::move(app)),
         status_(std::move(status)),
         options_(options),
-        wait_end_(clock::now() + wait),
+        wait_end_(clock::now() + std::min<std::chrono::milliseconds>(wait, wait_max)),
         door_(door),
         done_(std::move(done)) {}
 
@@ -92,25 +92,20 @@ class run_waiter : public std::enable_shared_from_this<run_waiter> {
   void poll(const durable::event_cursor& after) {
     const auto left = std::max(time_left(), std::chrono::milliseconds{1});
     has_waited_ = true;
-    const auto send = [&](completion then) {
-      return app_->poll({.actor = status_.actor,
-                         .after = after,
-                         .wait_ms = static_cast<std::uint32_t>(left.count())},
-                        {.timeout = left + run_poll_margin + options_.timeout}, std::move(then));
-    };
-    cancel_poll_ = app_->callers()->watch(call_->user(), send, continue_with(&run_waiter::polled));
+    cancel_poll_ = app_->poll(call_->user(),
+                              {.actor = status_.actor,
+                               .after = after,
+                               .wait_ms = static_cast<std::uint32_t>(left.count())},
+                              {.timeout = left + run_poll_margin + options_.timeout},
+                              continue_with(&run_waiter::polled));
   }
 
   void polled(const result& r) {
-    const bool may_have_room = std::exchange(cancel_poll_, {}) != nullptr;
-    if (!r && durable::is_shared_limit(r.error()) && may_have_room &&
-        !std::exchange(has_retried_, true)) {
-      return query();
-    }
+    cancel_poll_ = {};
     if (!r) return done_(r);
     const auto reply = reply_in<durable::poll_reply>(*r);
     has_existed_ = has_existed_ || !reply.events.empty();
-    // The time is over, or the node is stopping.
+    // The time is over, the wait has given way to another, or the node is stopping.
     if (reply.events.empty() && !reply.is_expired) wait_end_ = std::min(wait_end_, clock::now());
     const auto ends = [](const durable::published_event& one) { return shows_end(one.value); };
     if (std::ranges::any_of(reply.events, ends)) {
@@ -138,7 +133,6 @@ class run_waiter : public std::enable_shared_from_this<run_waiter> {
   durable::event_cursor ended_at_;
   bool has_existed_ = false;
   bool has_waited_ = false;
-  bool has_retried_ = false;
 };
 
 }  // namespace

@@ -1,6 +1,9 @@
 #include "http/admin/call_routes.hpp"
 
+#include <algorithm>
+
 #include "codec/group_name.hpp"
+#include "groups/requests/local_backend.hpp"
 #include "http/access/client_replies.hpp"
 #include "http/admin/missing_group.hpp"
 #include "http/query_string.hpp"
@@ -86,6 +89,15 @@ void call_command(const exchange_ptr& call, const group& to, const text_form& fo
              answer_as_text(call, form.show_command_answer, true, is_operator));
 }
 
+/// The end of a wait without a change is no failure, and its lack of data no empty response.
+completion unless_unchanged(const exchange_ptr& call, raft::log_index after, completion done) {
+  return [call, after, done = std::move(done)](result r) {
+    if (r || r.error().reason != error_reason::unchanged) return done(std::move(r));
+    call->respond(
+        {204, {}, {}, {{"Troupe-Index", to_string(after)}, {"Cache-Control", "no-store"}}});
+  };
+}
+
 void call_query(const exchange_ptr& call, const group& to, const text_form& form,
                 const guard& door) {
   const auto query = read_query(call->request(), query_options{}.timeout);
@@ -97,12 +109,22 @@ void call_query(const exchange_ptr& call, const group& to, const text_form& form
     if (!index) return call->respond(invalid_argument("after: is not an index, such as 0 or 17"));
     options->after = raft::log_index{*index};
   }
+  const auto in_target = query->values.find("text");
+  const bool has_body = call->request().method == "POST";
+  if (has_body && in_target) {
+    return call->respond(invalid_argument("text: a POST has the query as its body"));
+  }
   const bool is_operator = is_from_operator(*call, door);
-  auto bytes =
-      bytes_of_typed(query->values.find("text").value_or(""), form.read_query, is_operator);
+  auto bytes = bytes_of_typed(has_body ? call->request().body : in_target.value_or(""),
+                              form.read_query, is_operator);
   if (!bytes) return call->respond(bytes.error());
-  to.query(std::move(*bytes), *options,
-           answer_as_text(call, form.show_query_answer, false, is_operator, &door));
+  auto done = answer_as_text(call, form.show_query_answer, false, is_operator, &door);
+  const auto after = options->after;
+  if (!after) return to.query(std::move(*bytes), *options, std::move(done));
+  options->timeout = std::min(options->timeout, wait_max);
+  const auto cancel = groups::wait_for_index(to, call->user(), std::move(*bytes), *options,
+                                             unless_unchanged(call, *after, std::move(done)));
+  if (cancel) call->on_disconnect(cancel);
 }
 
 /// Another node may have a kind that this one's program does not add, as during a rollout.
@@ -179,6 +201,7 @@ void add_call_routes(router& routes, const view_ptr& view, const guard& door,
   };
   routes.add("POST", "/admin/v1/groups/{group}/command", with_form(call_command));
   routes.add("GET", "/admin/v1/groups/{group}/query", with_form(call_query));
+  routes.add("POST", "/admin/v1/groups/{group}/query", with_form(call_query));
 }
 
 }  // namespace troupe::http

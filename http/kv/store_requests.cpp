@@ -154,9 +154,9 @@ void watch_keys(const exchange_ptr& call, cluster_view& view, const query_string
   }
   const auto store = store_of(view);
   if (!store) return call->respond(store_missing());
-  const auto poll = [store](const durable::poll_query& sent, const query_options& options,
-                            completion done) {
-    return store->watch(sent, options, std::move(done));
+  const auto poll = [store](const std::string& account, const durable::poll_query& sent,
+                            const query_options& options, completion done) {
+    return store->watch(account, sent, options, std::move(done));
   };
   serve_events(call,
                {.actor = {std::string(key ? durable::key_watch : durable::prefix_watch),
@@ -164,8 +164,7 @@ void watch_keys(const exchange_ptr& call, cluster_view& view, const query_string
                 .poll = poll,
                 .to_json = json_of_event,
                 .recovery = "get a new cursor, read the keys again, and watch from that cursor",
-                .need = need_of(call->request()),
-                .callers = store->callers()},
+                .need = need_of(call->request())},
                door);
 }
 

@@ -35,7 +35,7 @@ std::string response_head(const response& answer, const answer_terms& terms) {
   for (const auto& [name, value] : answer.headers) append_line(out, name, value);
   if (terms.version == 10 && terms.keep_alive) out.append("Connection: keep-alive\r\n");
   if (terms.version != 10 && !terms.keep_alive) out.append("Connection: close\r\n");
-  if (answer.status != 304 && terms.has_length) {
+  if (answer.status != 204 && answer.status != 304 && terms.has_length) {
     append_line(out, "Content-Length", std::to_string(answer.body.size()));
   }
   return out.append("\r\n");

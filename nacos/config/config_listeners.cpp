@@ -46,7 +46,7 @@ config_listeners::listener_id config_listeners::hang(const std::vector<config_be
                                                      const processors::config::config_reader& who,
                                                      time_point now,
                                                      std::chrono::milliseconds patience,
-                                                     answer done) {
+                                                     answer done, const std::string& account) {
   std::string differing;
   {
     const std::lock_guard lock(mutex_);
@@ -54,12 +54,11 @@ config_listeners::listener_id config_listeners::hang(const std::vector<config_be
     // finds the watches registered.
     differing = compare(beliefs, who);
     if (differing.empty() && !ended_) {
-      const bool fits = listeners_.size() - refused_ < limits_.listeners_max &&
-                        watches_ + beliefs.size() <= limits_.watches_max;
-      // Spread over the time allowed, so that those refused together do not return together.
-      const auto spread = (refusal_max - refusal_min) * (last_id_ % 16) / 16;
+      const std::string tenant = account.empty() ? std::string(who.address) : account;
+      const bool fits = make_room(tenant, beliefs.size(), now);
       auto& l = fits ? add(now + patience, poll_end::timed_out, std::move(done))
-                     : add(now + refusal_min + spread, poll_end::refused, std::move(done));
+                     : add_refused(now, std::move(done));
+      l.tenant = tenant;
       l.address = who.address;
       l.tag = who.tag;
       if (fits) register_watches(l, beliefs);
@@ -79,8 +78,24 @@ config_listeners::listener& config_listeners::add(time_point deadline, poll_end 
   l.at_deadline = at_deadline;
   l.done = std::move(done);
   l.deadline = deadlines_.emplace(deadline, &l);
-  if (at_deadline == poll_end::refused) ++refused_;
   return l;
+}
+
+config_listeners::listener& config_listeners::add_refused(time_point now, answer done) {
+  // Spread over the time allowed, so that those refused together do not return together.
+  const auto spread = (refusal_max - refusal_min) * (last_id_ % 16) / 16;
+  return add(now + refusal_min + spread, poll_end::refused, std::move(done));
+}
+
+bool config_listeners::make_room(const std::string& tenant, std::size_t watches, time_point now) {
+  for (;;) {
+    const bool has_place = polls_.total() < limits_.listeners_max;
+    if (has_place && watches_.total() + watches <= limits_.watches_max) return true;
+    const auto largest =
+        has_place ? watches_.gives_way_to(tenant, watches) : polls_.gives_way_to(tenant);
+    if (!largest) return false;
+    add_refused(now, remove(listeners_.at(by_tenant_.lower_bound({*largest, 0})->second)));
+  }
 }
 
 void config_listeners::register_watches(listener& l, const std::vector<config_belief>& beliefs) {
@@ -91,7 +106,9 @@ void config_listeners::register_watches(listener& l, const std::vector<config_be
                     static_cast<std::uint32_t>(node.second.size()), beliefs[i].form};
     node.second.push_back(&l.watches[i]);
   }
-  watches_ += beliefs.size();
+  polls_.add(l.tenant);
+  watches_.add(l.tenant, beliefs.size());
+  by_tenant_.emplace(l.tenant, l.id);
 }
 
 bool config_listeners::is_outdated(const watch& w) const {
@@ -106,8 +123,10 @@ config_listeners::answer config_listeners::remove(listener& l) {
     on_key.pop_back();
     if (on_key.empty()) index_.erase(index_.find(w.where->first));
   }
-  watches_ -= l.watches.size();
-  if (l.at_deadline == poll_end::refused) --refused_;
+  if (by_tenant_.erase({l.tenant, l.id}) != 0) {
+    polls_.remove(l.tenant);
+    watches_.remove(l.tenant, l.watches.size());
+  }
   deadlines_.erase(l.deadline);
   auto done = std::move(l.done);
   listeners_.erase(l.id);
@@ -165,7 +184,7 @@ void config_listeners::end() {
 
 std::size_t config_listeners::size() const {
   const std::lock_guard lock(mutex_);
-  return listeners_.size() - refused_;
+  return polls_.total();
 }
 
 bool config_listeners::empty() const {
@@ -175,7 +194,7 @@ bool config_listeners::empty() const {
 
 std::size_t config_listeners::watches() const {
   const std::lock_guard lock(mutex_);
-  return watches_;
+  return watches_.total();
 }
 
 std::vector<std::string> config_listeners::listeners(std::string_view key) const {

@@ -7,6 +7,9 @@
 // configurations in all; a poll beyond one of them is answered `refused` after a moment, so that
 // clients do not come back at once. A poll costs about 200 bytes here, each of its configurations
 // 40, and each configuration that anybody waits for about 120 and its names.
+//
+// At a limit, the account that holds the most gives way: its oldest polls are `refused`. Without
+// accounts, each client address counts as one.
 #pragma once
 
 #include <chrono>
@@ -16,12 +19,14 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
 #include <string>
 #include <string_view>
 #include <unordered_map>
 #include <utility>
 #include <vector>
 
+#include "actors/fair_shares.hpp"
 #include "nacos/config/config_table.hpp"
 
 namespace troupe::http {
@@ -75,7 +80,8 @@ class config_listeners {
   /// listeners() names.
   listener_id hang(const std::vector<config_belief>& beliefs,
                    const processors::config::config_reader& who, time_point now,
-                   std::chrono::milliseconds patience, answer done);
+                   std::chrono::milliseconds patience, answer done,
+                   const std::string& account = {});
   /// The poll is forgotten, if it still hangs: its client has gone.
   void drop(listener_id id);
 
@@ -120,11 +126,14 @@ class config_listeners {
     std::multimap<time_point, listener*>::iterator deadline;
     std::string address;
     std::string tag;
+    std::string tenant;  ///< its account, or else its address
     answer done;
     std::vector<watch> watches;  ///< never resized once they are in the index
   };
 
   listener& add(time_point deadline, poll_end at_deadline, answer done);
+  listener& add_refused(time_point now, answer done);
+  [[nodiscard]] bool make_room(const std::string& tenant, std::size_t watches, time_point now);
   void register_watches(listener& l, const std::vector<config_belief>& beliefs);
   [[nodiscard]] bool is_outdated(const watch& w) const;
   /// Takes it out of everything; what is left is to call its answer, without the lock.
@@ -136,8 +145,10 @@ class config_listeners {
   std::unordered_map<listener_id, listener> listeners_;
   std::multimap<time_point, listener*> deadlines_;
   index index_;
-  std::size_t watches_ = 0;
-  std::size_t refused_ = 0;  ///< among the listeners: they only wait to be told
+  // These three leave out the refused listeners, which only wait for their response.
+  actors::fair_shares<std::string> polls_;
+  actors::fair_shares<std::string> watches_;
+  std::set<std::pair<std::string, listener_id>> by_tenant_;
   listener_id last_id_ = 0;
   bool ended_ = false;
 };

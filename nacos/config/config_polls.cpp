@@ -27,9 +27,10 @@ std::shared_ptr<config_polls> config_polls::open(asio::io_context& io,
 config_listeners::listener_id config_polls::hang(const std::vector<config_belief>& beliefs,
                                                  const processors::config::config_reader& who,
                                                  std::chrono::milliseconds patience,
-                                                 config_listeners::answer done) {
-  const auto id =
-      listeners_.hang(beliefs, who, std::chrono::steady_clock::now(), patience, std::move(done));
+                                                 config_listeners::answer done,
+                                                 const std::string& account) {
+  const auto id = listeners_.hang(beliefs, who, std::chrono::steady_clock::now(), patience,
+                                  std::move(done), account);
   if (id != 0) {
     asio::post(strand_, [self = shared_from_this()] {
       if (!self->ticking_) self->tick();

@@ -24,7 +24,8 @@ class config_polls : public std::enable_shared_from_this<config_polls> {
   config_listeners::listener_id hang(const std::vector<config_belief>& beliefs,
                                      const processors::config::config_reader& who,
                                      std::chrono::milliseconds patience,
-                                     config_listeners::answer done);
+                                     config_listeners::answer done,
+                                     const std::string& account = {});
 
   /// Answers all polls, and from now on each at once: whoever waits is to ask another server.
   void end() { listeners_.end(); }

@@ -75,10 +75,22 @@ outcome query_group(session& s, const call_arguments& given) {
     if (!found) return raft::unexpected<failure>(found.error());
     group = cell(found->at("exact_name"));
   }
-  auto target = group_target(group) + "/query?text=" + http::percent_encode(given.text());
-  if (given.local) target += "&consistency=local";
-  if (given.after) target += "&after=" + std::to_string(*given.after);
-  return print_answer_to(s, {"GET", target, {}, {}}, given.after.has_value());
+  // Proxies commonly limit a request line to 8 KiB.
+  constexpr std::size_t text_bytes_max = 7'000;
+  http_request request{"GET", group_target(group) + "/query", {}, {}};
+  request.is_query = true;
+  const auto add = [&request](const std::string& parameter) {
+    request.target += (request.target.contains('?') ? '&' : '?') + parameter;
+  };
+  if (const auto text = http::percent_encode(given.text()); text.size() <= text_bytes_max) {
+    add("text=" + text);
+  } else {
+    request.method = "POST";
+    request.body = given.text();
+  }
+  if (given.local) add("consistency=local");
+  if (given.after) add("after=" + std::to_string(*given.after));
+  return print_answer_to(s, std::move(request), given.after.has_value());
 }
 
 }  // namespace

@@ -61,10 +61,12 @@ void finish_poll(const guard& access, const exchange_ptr& call, poll_end how,
 /// Answers also who has gone: half of the connection may still be open.
 void hang(config_centre& centre, const guard& access, const exchange_ptr& call,
           const std::vector<config_belief>& beliefs, milliseconds patience) {
-  const auto id = centre.polls().hang(beliefs, reader_of(call->request()), patience,
-                                      [&access, call](poll_end how, const std::string& changed) {
-                                        finish_poll(access, call, how, changed);
-                                      });
+  const auto id = centre.polls().hang(
+      beliefs, reader_of(call->request()), patience,
+      [&access, call](poll_end how, const std::string& changed) {
+        finish_poll(access, call, how, changed);
+      },
+      call->user());
   if (id == 0) return;
   call->on_disconnect([polls = centre.polls().weak_from_this(), id, weak = std::weak_ptr(call)] {
     if (const auto held = weak.lock()) held->respond(poll_answer({}));
