@@ -98,17 +98,37 @@ error lost_request(const codec::request& r, const std::string& why) {
   return {error_code::read_timed_out, why, {}};
 }
 
+/// It is queued for the request's group, so that it cannot overtake the request. If it does not
+/// fit, the other node keeps the request until its time is over. Its reply is not awaited.
+void cancel_request(link_state& state, const codec::request& sent) {
+  codec::request cancel;
+  cancel.id = state.next_request++;
+  cancel.kind = codec::request_kind::service;
+  cancel.service = codec::service_kind::part;
+  cancel.part = codec::cancel_part;
+  cancel.data = raft::bytes(std::to_string(sent.id));
+  const auto encode = [&cancel](std::string& room) { codec::append_request(cancel, room); };
+  static_cast<void>(state.requests->add(codec::group_id_of(sent.group), cancel.id, encode));
+}
+
 void expire(self_pointer self) {
   auto& state = self->state;
   state.next_sweep.rang();
   const auto now = self->clock().now();
+  std::vector<forward_request> abandoned;
   std::erase_if(state.unanswered, [&](auto& item) {
     auto& waiting = item.second;
+    if (waiting.done->is_abandoned()) {
+      abandoned.push_back(std::move(waiting));
+      return true;
+    }
     if (waiting.deadline > now) return false;
     const auto e = lost_request(waiting.request, "the leader did not respond in time");
     waiting.done->fail(e.code, e.message);
     return true;
   });
+  for (const auto& one : abandoned) cancel_request(state, one.request);
+  if (!abandoned.empty()) flush_later(self);
   state.show_queues();
   sweep_later(self);
 }

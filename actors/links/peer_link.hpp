@@ -2,7 +2,7 @@
 // keeps one connection, carries requests on behalf of clients. Knows nothing of what messages mean.
 //
 //   accepts  outbound, outbound_encoded   messages for the other node
-//            forward_request              answered by the other node
+//            forward_request              answered by the other node; cancelled there if abandoned
 //            link_up, link_down, link_drained, link_replies   from its socket side
 //            flush, woken                 from itself and from the ticker
 //   sends    frames to its socket; wake_request to the ticker

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "codec/time_stamp.hpp"
+
 namespace troupe::groups {
 namespace {
 
@@ -14,16 +16,24 @@ constexpr pace_seconds savings_max{0.1};
 /// The limit may rise meanwhile, and requests' deadlines come closer.
 constexpr std::chrono::milliseconds paced_wait_max{50};
 
+/// No caller waits for it.
+bool is_expiry_entry(const raft::entry& e) {
+  if (e.type != raft::entry_type::timed || e.count != 1) return false;
+  const auto stamped = codec::decode_stamped(e.data);
+  return stamped && stamped->kind == codec::stamped_kind::expiry;
+}
+
 }  // namespace
 
-group_pace::group_pace(tenant_pace* pace, raft::group_id tenant, timer ask_after)
+group_pace::group_pace(tenant_pace* pace, tenant_pace::usage usage, timer ask_after)
     : pace_(pace),
-      usage_(std::make_shared<tenant_pace::usage>(tenant)),
+      usage_(std::make_shared<tenant_pace::usage>(std::move(usage))),
       ask_after_(std::move(ask_after)) {}
 
 void group_pace::appended(const raft::entries& entries) {
   for (const auto& e : entries) {
-    if (is_command(e->type)) unreported_ += cost_of(e->count, e->data.size());
+    if (is_command(e->type) && !is_expiry_entry(*e))
+      unreported_ += cost_of(e->count, e->data.size());
   }
 }
 

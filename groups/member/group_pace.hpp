@@ -23,7 +23,7 @@ class group_pace {
   using timer = std::function<void(std::chrono::microseconds)>;
 
   /// Without a `pace` the group neither counts nor waits.
-  group_pace(tenant_pace* pace, raft::group_id tenant, timer ask_after);
+  group_pace(tenant_pace* pace, tenant_pace::usage usage, timer ask_after);
 
   void appended(const raft::entries& entries);
   void queried();

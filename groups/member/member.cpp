@@ -69,7 +69,7 @@ void member::begin(actors::loaded_member loaded, clock::time_point now) {
   start_gate(replica_);
   ticks_.emplace(now, facts.tick);
   status_.started(now);
-  start_actors(std::move(loaded.data));
+  start_actors(quota_.meter(std::move(loaded.data)));
   notice_link_events(now);
   candidacy_.stand_soon(core().peers(), now);
   membership_.started();
@@ -163,7 +163,7 @@ void member::propose(std::shared_ptr<open_batch> batch) {
 }
 
 void member::query(query_request&& r) {
-  if (!r.after) pace_.queried();
+  if (!r.after && !r.is_barrier) pace_.queried();
   const bool needs_flush = r.consistency == consistency::linearizable || membership_.is_fenced() ||
                            is_out_of_service(replica_.monitor->state());
   if (needs_flush) return queries_.push_back(std::move(r));
@@ -208,6 +208,7 @@ void member::applied(const actors::applied& batch, clock::time_point now) {
                          : batch.index;
   snapshots_.applied(now);
   time_.applied(batch);
+  quota_.applied();
   count_applied(replica_, now);
 }
 
@@ -271,7 +272,9 @@ group_status member::status(clock::time_point now) {
     // A caller that polls for an applied index must not wait for a follower that applies late.
     apply_now();
   }
-  return status_.describe(now);
+  auto described = status_.describe(now);
+  described.quota = quota_.status(now);
+  return described;
 }
 
 void member::apply_now() {
@@ -284,6 +287,7 @@ void member::flush(clock::time_point now) {
   const auto waiting = ask_for_turn(now);
   const bool waits = waiting != wait::none;
   if (!waits) take_turn();
+  quota_.update();
   if (membership_.is_fenced()) {
     reject_collected(membership_.rejection());
     handle_output(now);  // applies what is known to be committed, so administrators can sign in
@@ -369,10 +373,10 @@ group_pace member::make_pace() const {
   const auto& spec = replica_.spec;
   const bool is_of_app = spec.is_shard() && !spec.is_of_kind;
   // The node's ticker is too coarse for this.
-  return {spec.name == codec::directory_group_name ? nullptr : replica_.node.pace.get(),
-          is_of_app ? codec::group_id_of(spec.app) : spec.id, [this](auto pause) {
-            caf::delayed_anon_send(replica_.host.self, pause, actors::flush{});
-          }};
+  return {
+      spec.name == codec::directory_group_name ? nullptr : replica_.node.pace.get(),
+      {spec.name, is_of_app ? codec::group_id_of(spec.app) : spec.id},
+      [this](auto pause) { caf::delayed_anon_send(replica_.host.self, pause, actors::flush{}); }};
 }
 
 /// Any thread may call it.
@@ -424,7 +428,7 @@ void member::propose_collected(clock::time_point now) {
   const auto differ = [](const propose_request& a, const propose_request& b) {
     return a.expected_term || b.expected_term || a.in_session != b.in_session;
   };
-  auto all = std::exchange(proposals_, {});
+  auto all = quota_.admit(proposals_, now);
   auto first = all.begin();
   for (auto last = first; (last = std::adjacent_find(first, all.end(), differ)) != all.end();) {
     ++last;
@@ -606,7 +610,11 @@ void member::role_changed(const raft::soft_state& soft, clock::time_point now) {
     permit_.forget();
     time_.forget();
   }
-  if (!soft.leader.is_none()) leader_found(soft.leader);
+  if (!soft.leader.is_none()) {
+    leader_found(soft.leader);
+  } else if (replica_.spec.gate) {
+    replica_.spec.gate->leader_lost();
+  }
   postpone(lag_.clear());  // after a rescue, the group may never reach those indexes
 
   actors::leadership changed;
@@ -614,6 +622,7 @@ void member::role_changed(const raft::soft_state& soft, clock::time_point now) {
   changed.state.node = replica_.facts().self;
   changed.state.term = soft.term;
   changed.state.is_leader = leads;
+  changed.has_leader = !soft.leader.is_none();
   if (auto address = replica_.facts().address_of(soft.leader); !address.empty()) {
     changed.state.leader_address = std::move(address);
   }
@@ -748,7 +757,7 @@ void member::set_timer(clock::time_point now) {
   wake_by(std::min({core_due, candidacy_.next(), status_.next_deadline(now), start_.next_deadline(),
                     membership_.joining_until().value_or(clock::time_point::max()),
                     lag_.next_deadline(), changes_.next_deadline(ticks_->after(1)),
-                    permit_.next_deadline()}));
+                    permit_.next_deadline(), quota_.next_deadline()}));
 }
 
 /// Only an earlier deadline is sent to the timer. Each heartbeat moves the election deadline back,

@@ -17,6 +17,7 @@
 #include "groups/member/candidacy.hpp"
 #include "groups/member/cluster_agreement.hpp"
 #include "groups/member/group_pace.hpp"
+#include "groups/member/group_quota.hpp"
 #include "groups/member/group_time.hpp"
 #include "groups/member/membership_changes.hpp"
 #include "groups/member/membership_watch.hpp"
@@ -174,6 +175,7 @@ class member {
   // Each part may use those above it.
   cluster_agreement agreement_{replica_};
   group_time time_{replica_};
+  group_quota quota_{replica_};
   membership_watch membership_{replica_};
   replica_status status_{replica_, agreement_, membership_, reads_, lag_};
   membership_changes changes_{replica_, agreement_, membership_, status_};

@@ -2,7 +2,8 @@
 
 #include <algorithm>
 #include <cmath>
-#include <limits>
+
+#include "actors/logging.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -18,6 +19,9 @@ constexpr double smoothing_seconds = 0.2;
 constexpr double peak_seconds = 2;
 /// A tenant is protected for this long after a request.
 constexpr std::chrono::milliseconds active_for{1500};
+/// But only once its requests span this time. A single burst, such as that of a health check, is
+/// over before a limit could help it.
+constexpr std::chrono::milliseconds active_min{250};
 /// A tenant is quiet if the busiest group uses this many times as much. No limit is lower.
 constexpr double quiet_ratio = 8;
 
@@ -50,8 +54,11 @@ std::uint64_t cost_of(std::uint64_t requests, std::uint64_t bytes) {
 void tenant_pace::used(const std::shared_ptr<usage>& replica, std::uint64_t cost, time_point now) {
   std::unique_lock lock(guard_);
   advance(lock, now);
-  if (!replica->is_listed_) active_.push_back(replica);
-  replica->is_listed_ = true;
+  if (!replica->is_listed_) {
+    active_.push_back(replica);
+    replica->is_listed_ = true;
+    replica->listed_at_ = now;
+  }
   replica->cost_ += cost;
   replica->active_at_ = now;
 }
@@ -99,26 +106,33 @@ tenant_pace::extremes tenant_pace::update_rates(double seconds, time_point now) 
   const auto fading = 1 - weight_of(seconds, peak_seconds);
   std::erase_if(active_, [now](const auto& replica) {
     if (now < replica->active_at_ + active_for) return false;
-    *replica = usage(replica->tenant_);
+    *replica = usage(std::move(replica->group_), replica->tenant_);
     return true;
   });
   // It stays nearly sorted, and puts the shards of an app side by side.
   const auto tenant_of = [](const auto& replica) { return replica->tenant_; };
   if (!std::ranges::is_sorted(active_, {}, tenant_of)) std::ranges::sort(active_, {}, tenant_of);
 
-  extremes found{0, std::numeric_limits<double>::infinity()};
+  extremes found;
   for (auto next = active_.begin(); next != active_.end();) {
     const auto tenant = tenant_of(*next);
     double peaks = 0;
+    const usage* steady = nullptr;
     for (; next != active_.end() && tenant_of(*next) == tenant; ++next) {
       auto& replica = **next;
       const auto rate = static_cast<double>(std::exchange(replica.cost_, 0)) / seconds;
       replica.rate_ += weight * (rate - replica.rate_);
       replica.peak_ = std::max(replica.rate_, fading * replica.peak_);
-      found.busiest_group = std::max(found.busiest_group, replica.rate_);
       peaks += replica.peak_;
+      if (replica.active_at_ >= replica.listed_at_ + active_min) steady = &replica;
+      if (replica.rate_ < found.busiest_group) continue;
+      found.busiest_group = replica.rate_;
+      found.busiest = &replica;
     }
-    found.quietest_tenant = std::min(found.quietest_tenant, peaks);
+    if (steady == nullptr || (found.quietest != nullptr && peaks >= found.quietest_tenant))
+      continue;
+    found.quietest_tenant = peaks;
+    found.quietest = steady;
   }
   return found;
 }
@@ -140,11 +154,18 @@ void tenant_pace::update_strain(double seconds, double busiest_group) {
 /// The rates and the strain are smoothed alike. So their ratio is the rate that would cause a
 /// strain of 1, also while both still rise or fall.
 void tenant_pace::update_limit(extremes rates, time_point now) {
+  if (rates.quietest == nullptr) return limit_.reset();
   const auto lowest = quiet_ratio * rates.quietest_tenant;
   const bool is_needed = limit_ ? strain_ >= strain_min && rates.busiest_group > lowest / 2
                                 : strain_ >= 1 && rates.busiest_group > lowest;
   if (is_needed) limit_ends_ = now + limit_lasts;
-  if (now >= limit_ends_ || active_.empty()) return limit_.reset();
+  if (now >= limit_ends_) return limit_.reset();
+  if (!limit_) {
+    actors::log_info(
+        "the node is busy: slowing down the writes of group {}, so that quiet groups "
+        "such as {} are not delayed",
+        rates.busiest->group_, rates.quietest->group_);
+  }
   limit_ = std::max({pace_min, lowest, rates.busiest_group / std::max(strain_, strain_min)});
 }
 

@@ -18,6 +18,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -40,15 +41,17 @@ class tenant_pace {
   class usage {
    public:
     /// The shards of an app are one tenant. Any other group is a tenant by itself.
-    explicit usage(raft::group_id tenant) : tenant_(tenant) {}
+    usage(std::string group, raft::group_id tenant) : group_(std::move(group)), tenant_(tenant) {}
 
    private:
     friend class tenant_pace;
 
+    std::string group_;  ///< for the log
     raft::group_id tenant_;
     std::uint64_t cost_ = 0;  ///< in the current period
     double rate_ = 0;         ///< cost per second, smoothed
     double peak_ = 0;         ///< of `rate_`, fading slowly
+    time_point listed_at_;
     time_point active_at_;
     bool is_listed_ = false;
   };
@@ -75,6 +78,8 @@ class tenant_pace {
   struct extremes {
     double busiest_group = 0;
     double quietest_tenant = 0;
+    const usage* busiest = nullptr;
+    const usage* quietest = nullptr;  ///< null if no tenant has been active for long enough
   };
 
   void advance(std::unique_lock<std::mutex>& lock, time_point now);

@@ -190,6 +190,53 @@ TEST_CASE("a long queue leaves in portions, whole and in order") {
   CHECK(arrived == letters);
 }
 
+TEST_CASE("groups take turns on a congested link, and the one with the most queued loses") {
+  link_rig r(3'000'000);
+  r.up(1);
+  const auto queue = [&r](std::uint64_t group, std::string_view letters) {
+    for (const char letter : letters) {
+      actors::send(*r.link,
+                   actors::outbound_encoded{raft::group_id{group}, std::string(300'000, letter)});
+    }
+  };
+  queue(1, "abcdefghijk");
+  queue(2, "XY");
+  r.t.run();
+  CHECK(r.notices == said(3, "lost " + to_string(raft::group_id{1})));
+  r.drained(1);
+  r.drained(1);
+  std::string arrived;
+  for (const auto& portion : r.socket->sent) {
+    for (const auto& f : frames_in(portion)) arrived += f.body.front();
+  }
+  CHECK(arrived == "abcdeXfYgh");
+}
+
+TEST_CASE("a request that gives way to another group's is rejected, and is never sent") {
+  link_rig r(3'000'000);
+  r.up(1);
+  const auto forward = [&r](const std::string& group, std::size_t bytes, const std::string& label) {
+    codec::request wanted;
+    wanted.kind = codec::request_kind::propose;
+    wanted.group = group;
+    wanted.data = raft::bytes(label + std::string(bytes, '-'));
+    actors::send(*r.link, actors::forward_request{std::move(wanted), r.t.now() + 5s,
+                                                  make_promise(r.heard, label)});
+  };
+  for (const auto* label : {"a", "b", "c", "d"}) forward("noisy", 1'100'000, label);
+  forward("quiet", 10, "q");
+  r.t.run();
+  CHECK(*r.heard == answers{"d overloaded", "c overloaded"});
+  r.drained(1);
+  r.drained(1);
+  std::string arrived;
+  for (const auto& portion : r.socket->sent) {
+    for (const auto& sent : requests_in(portion)) arrived += sent.data.view().front();
+  }
+  std::ranges::sort(arrived);
+  CHECK(arrived == "abq");
+}
+
 TEST_CASE("what a replicator has encoded is sent as it is, between the messages around it") {
   link_rig r;
   r.up(1);

@@ -358,14 +358,35 @@ TEST_CASE("queries that scan wait for a worker, as many as the pool takes, the o
   CHECK(r.heard->back() == "scan 4 absent");
 }
 
+TEST_CASE("in a full pool the group with the most queries gives way, and a woken query has room") {
+  host_rig r(3);
+  const auto other = std::make_shared<persistence::memory_state>();
+  const auto ask = [&r](const std::string& text, const auto& data,
+                        std::optional<raft::log_index> after = {}) {
+    r.pool->answer(r.object,
+                   {raft::bytes(text), r.t.now() + 1s, make_promise(r.heard, text), after}, data);
+  };
+  for (const auto* text : {"a1", "a2", "a3"}) ask(text, r.state);
+  ask("woken", r.state, raft::log_index{1});
+  ask("b1", other);
+  ask("b2", other);
+  ask("a4", r.state);
+  CHECK(*r.heard == answers{"a3 overloaded", "b2 overloaded", "a4 overloaded"});
+  r.t.run();
+  CHECK(r.object->asked == texts{"a1", "b1", "a2", "woken"});
+}
+
 TEST_CASE("queries that wait when a query worker ends are answered by its successor") {
   host_rig r(2);
-  const auto worker = r.pool->workers().front();
+  const auto workers = r.pool->workers();
+  const auto& worker = workers.front();
   for (const auto* text : {"scan 1", "scan 2"}) r.query(text);
   r.t.prefer(*r.host);
   for (int i = 0; i < 2; ++i) r.t.step();
-  caf::anon_send<caf::message_priority::high>(
-      caf::actor_cast<caf::actor>(worker), caf::exit_msg{worker.address(), caf::exit_reason::kill});
+  for (const auto& each : workers) {
+    caf::anon_send<caf::message_priority::high>(
+        caf::actor_cast<caf::actor>(each), caf::exit_msg{each.address(), caf::exit_reason::kill});
+  }
   r.t.run();
   // Nobody has noticed yet: what is asked meanwhile waits as well, within the pool's limit.
   r.query("scan 3");

@@ -241,6 +241,28 @@ TEST_CASE("state faults: a stalled commit writes nothing, and the same batch suc
   CHECK(s.state->applied() == log_index{index});
 }
 
+TEST_CASE("state faults: groups that hold little pass a stall, up to twice the limit in all") {
+  faulty_state s(1);
+  s.env.hold_tables(true);
+  const auto put = [](group_state& state, std::size_t bytes) {
+    const auto index = state.applied().value() + 1;
+    const auto batch = state.begin();
+    batch->put("k" + std::to_string(index), std::string(bytes, 'v'));
+    return batch->commit(at(index)).code();
+  };
+  const auto limit = s.store->held_bytes_max();
+  CHECK(put(*s.state, limit) == status_code::ok);
+  CHECK(put(*s.state, 1) == status_code::stalled);
+  std::vector<std::shared_ptr<group_state>> others;
+  for (std::uint64_t id = 100; id < 200; ++id) {
+    others.push_back(*s.store->open_group(raft::group_id{id}, voters));
+    if (put(*others.back(), 10'000) != status_code::ok) break;
+  }
+  CHECK(others.size() > 10);
+  CHECK(s.store->held_bytes() < (2 * limit) + 20'000);
+  s.env.hold_tables(false);
+}
+
 TEST_CASE("state faults: what a full disk refuses is held, and written when there is room") {
   faulty_state s(GENERATE(1U << 20U, 1U));
   REQUIRE(apply_up_to(*s.state, 10).ok());
