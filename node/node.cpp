@@ -163,7 +163,6 @@ void report_status(const node::internals& node, const std::vector<groups::group_
   }
   s.unregistered = node.stored->unregistered();
   s.unaccounted = node.replicas->unaccounted();
-  for (const auto& failed : replicas_not_started(node)) ++s.not_started[failed.kind];
   collect(node, asked, [s = std::move(s), done = std::move(done)](replica_statuses found) mutable {
     s.groups = std::move(found.groups);
     std::ranges::sort(s.groups, {}, &group_status::name);
@@ -234,7 +233,13 @@ troupe::group node::group(const std::string& name) {
 }
 
 void node::status(std::function<void(node_status)> done) {
-  report_status(*internals_, without_directory(internals_->groups->all()), std::move(done));
+  std::map<std::string, std::uint64_t> not_started;
+  for (const auto& failed : replicas_not_started(*internals_)) ++not_started[failed.kind];
+  report_status(*internals_, without_directory(internals_->groups->all()),
+                [not_started = std::move(not_started), done = std::move(done)](node_status s) {
+                  s.not_started = not_started;
+                  done(std::move(s));
+                });
 }
 
 void node::brief_status(std::function<void(node_status)> done) {

@@ -207,8 +207,11 @@ std::optional<held_entry> apply_monitor::held() const {
 }
 
 held_entry apply_monitor::hold(held_entry failed, clock::time_point now, clock::duration took) {
+  failed.since = now - took;
+  failed.failed_at = now;
   update([&](replica_facts& f) {
     if (f.held && f.held->at == failed.at) {
+      failed.since = f.held->since;
       failed.batch_end = std::max(failed.batch_end, f.held->batch_end);
       failed.attempts = f.held->attempts + 1;
       failed.is_halted = f.held->is_halted;

@@ -21,12 +21,17 @@ struct held_entry {
   bool can_be_given = true;
   bool is_skippable = false;  ///< it is a command, and memory or open files were short
   std::uint32_t attempts = 1;
+  clock::time_point since{};  ///< the start of the first attempt
+  clock::time_point failed_at{};
   clock::time_point retry_at{};
   bool is_halted = false;      ///< by an operator who wants to skip it
   bool is_committing = false;  ///< an attempt has succeeded so far
 
-  /// The first attempt may have been a batch in which another command was at fault.
-  [[nodiscard]] bool keeps_failing() const { return is_skippable && attempts > 1; }
+  /// The first attempt may have been a batch in which another command was at fault, and a brief
+  /// shortage may be another group's doing.
+  [[nodiscard]] bool keeps_failing() const {
+    return is_skippable && attempts > 1 && failed_at - since >= std::chrono::seconds{2};
+  }
 
   /// An attempt that takes long may hold the memory that all other groups need for that long. So
   /// its share of the time halves with each failure, while a quick one is repeated every second.
