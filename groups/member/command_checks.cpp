@@ -4,6 +4,7 @@
 #include <chrono>
 #include <utility>
 
+#include "codec/feature.hpp"
 #include "codec/session_codec.hpp"
 #include "codec/time_stamp.hpp"
 #include "groups/member/command_pause.hpp"
@@ -33,7 +34,9 @@ space_use use_of(const replica_parts& replica, const raft::bytes& command, raft:
   if (type == raft::entry_type::session) {
     const auto inner = codec::decode_session(command);
     if (!inner) return space_use::grows;
-    if (inner->header.client == 0) return space_use::finishes_deletion;
+    if (inner->header.client == 0) {
+      return inner->command.size() == 0 ? space_use::finishes_deletion : space_use::grows;
+    }
     return replica.data->frees_space(inner->command.view()) ? space_use::frees : space_use::grows;
   }
   if (replica.data->frees_space(command.view())) return space_use::frees;
@@ -182,9 +185,11 @@ bool lacks_space_for(const replica_parts& replica, const raft::message& message)
              return !disk.excuses(use_of(replica, e->data.part(command), e->type), command.size());
            });
   };
-  if ((is_spent || disk.stops(bytes)) && std::ranges::any_of(append->entries, needs_space)) {
-    return true;
-  }
+  // Below that level the leader knows of no stop, and would append what no follower takes.
+  const bool drops =
+      is_spent || (disk.stops(bytes) &&
+                   codec::supports(replica.facts().nodes->agreed(), codec::feature::growth_stops));
+  if (drops && std::ranges::any_of(append->entries, needs_space)) return true;
   count_growth(replica, bytes, 0, disk.now());
   return false;
 }

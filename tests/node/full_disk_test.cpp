@@ -1,7 +1,11 @@
 // A replica with a full disk rejects commands, but otherwise keeps working.
 #include "cluster/health/report.hpp"
-#include "tests/groups/group_fixture.hpp"
+#include "codec/session_codec.hpp"
+#include "codec/time_stamp.hpp"
+#include "groups/processing/processor_host.hpp"
 #include "node/disk_keeper.hpp"
+#include "tests/groups/group_fixture.hpp"
+#include "troupe/caf.hpp"
 
 namespace full_disk_test {
 
@@ -12,24 +16,85 @@ namespace {
 
 constexpr std::uint64_t mib = 1U << 20U;
 constexpr std::uint64_t disk = 100'000 * mib;
+const auto orders = codec::group_id_of("orders");
 
-/// The command "delete" frees space.
-struct deleting_gate : groups::request_gate {
-  [[nodiscard]] bool frees_space(std::string_view c) const override { return c == "delete"; }
-
-  screened screen_command(raft::bytes command, const std::string&) override { return command; }
-  screened screen_query(raft::bytes request, const std::string&) override { return request; }
-  bool hold_query(const raft::bytes&, const query_options&, completion&) override { return false; }
-  error stamp(std::vector<raft::bytes>&) override { return {}; }
-  void agreed(const codec::agreement&) override {}
-  void configured(const raft::configuration&) override {}
-  [[nodiscard]] bool is_unused() const override { return false; }
-  [[nodiscard]] std::string not_ready() const override { return {}; }
-  void drain() override {}
-  void stop() override {}
+/// The command "delete" frees space, and asking about "throw" throws.
+struct deleter : processor {
+  reply apply(const command& entry, state_batch& batch) override {
+    batch.put("last", entry.data.view());
+    return reply::ok();
+  }
+  [[nodiscard]] reply query(std::string_view, const state_view&) const override { return {}; }
+  [[nodiscard]] bool frees_space(std::string_view c) const override {
+    if (c == "throw") throw std::runtime_error("a bug");
+    return c == "delete";
+  }
 };
 
+enum class hosting : std::uint8_t { plain, typed_actor, own_actor };
+
+std::string in_session(std::uint64_t client, std::string_view text) {
+  return codec::encode_session({.client = client, .sequence = 1}, text);
+}
+
+std::string stamped(codec::stamped_kind kind, std::string text = {}) {
+  return std::string(codec::encode_stamped({kind, 1, raft::bytes(std::move(text))}).view());
+}
+
 struct tight_group : scripted_group {
+  void start_deleter(hosting how = hosting::plain) {
+    groups::group_spec spec{.name = "orders", .id = orders};
+    if (how == hosting::plain) {
+      spec.make_processor = groups::host_maker(std::make_shared<deleter>(), nullptr);
+    } else if (how == hosting::typed_actor) {
+      using actor = troupe::processor_actor<>;
+      const auto make = [](actor::pointer self, const troupe::replica& own) {
+        return own.behavior(self, std::make_shared<deleter>());
+      };
+      spec.make_processor = [make](caf::actor_system& system, const auto& data) {
+        return hosted_actor<actor>::spawn_in(
+            system, [make, data](actor::pointer self) { return make(self, {data, nullptr}); });
+      };
+    } else {
+      spec.make_processor = [this](caf::actor_system& system, const auto& data) {
+        processor_protocol::set_frees_space(*data, [](auto c) { return deleter().frees_space(c); });
+        return spawn_yes(system, applied);
+      };
+    }
+    member = t.keep(groups::spawn_group(*t.system, node, std::move(spec)));
+    actors::send(*member, actors::due{});
+    t.run();
+    actors::send(*member, actors::level_agreed{{codec::oldest_live_level, 0}});
+    t.run();
+  }
+  /// Whether the leader appends the command. Otherwise it must have failed with disk_full.
+  bool takes(const std::string& text, bool has_session = false) {
+    const auto before = entries_written();
+    auto batch = groups::newest_batch().add(
+        {raft::bytes(text), std::nullopt, t.now() + 5s, promise("it"), has_session, t.now()});
+    actors::send(*member, groups::request_batch{std::move(batch), {}});
+    t.run();
+    if (entries_written() == before) {
+      REQUIRE(std::exchange(*heard, {}).back() == "it disk_full");
+      return false;
+    }
+    sync();
+    acknowledge(status().core.hard.term, status().core.last.value());
+    return true;
+  }
+  /// Whether the follower stores the command.
+  bool stores(const std::string& text, raft::entry_type type = raft::entry_type::data) {
+    const auto before = entries_written();
+    auto entry = std::make_shared<raft::entry>(*make_entry(5, before + 1, text));
+    entry->type = type;
+    raft::append_request a;
+    a.previous_index = raft::log_index{before};
+    a.previous_term = raft::term{before > 0 ? 5U : 0U};
+    a.entries.push_back(std::move(entry));
+    from(2, raft::term{5}, a);
+    t.run();
+    return entries_written() > before;
+  }
   void leave(std::uint64_t free_mib) { node.room->note({free_mib * mib, disk}, t.now()); }
   /// The number of entries that node 1 has written to its log so far.
   std::size_t entries_written() {
@@ -111,21 +176,77 @@ TEST_CASE("a follower accepts commands until the reserve is spent, then only con
   CHECK(offer(3, raft::entry_type::data) == 3);
 }
 
-TEST_CASE("a follower whose reserve is spent accepts deletions for as long as it can write") {
+TEST_CASE(
+    "a follower with a full disk accepts deletions and expiries for as long as it can write") {
+  using codec::stamped_kind;
+  using raft::entry_type;
   tight_group g;
-  g.start(std::make_shared<deleting_gate>());
-  const auto offer = [&](const char* command) {
-    raft::append_request a;
-    a.entries.push_back(make_entry(5, 1, command));
-    g.from(2, raft::term{5}, a);
-    g.t.run();
-    return g.entries_written();
-  };
+  g.start_deleter(GENERATE(hosting::plain, hosting::typed_actor, hosting::own_actor));
   g.leave(0);
-  CHECK(offer("delete") == 0);
+  CHECK_FALSE(g.stores("delete"));
   g.leave(100);
-  CHECK(offer("put") == 0);
-  CHECK(offer("delete") == 1);
+  for (const std::string text : {"put", "throw", "delete"}) {
+    CAPTURE(text);
+    const bool frees = text == "delete";
+    CHECK(g.stores(text) == frees);
+    CHECK(g.stores(in_session(7, text), entry_type::session) == frees);
+    CHECK(g.stores(stamped(stamped_kind::command, text), entry_type::timed) == frees);
+    CHECK(g.stores(stamped(stamped_kind::session_command, in_session(7, text)),
+                   entry_type::timed) == frees);
+  }
+  CHECK(g.stores(stamped(stamped_kind::expiry), entry_type::timed));
+  CHECK(g.stores(in_session(0, ""), entry_type::session));
+  CHECK_FALSE(g.stores(in_session(0, "put"), entry_type::session));
+  g.leave(50);  // an expiry may also write
+  CHECK_FALSE(g.stores(stamped(stamped_kind::expiry), entry_type::timed));
+  CHECK(g.stores("delete"));
+  CHECK(g.fatal.empty());
+}
+
+TEST_CASE("a leader accepts only deletions while its disk or another voter's stops the group") {
+  tight_group g;
+  g.start_deleter(GENERATE(hosting::plain, hosting::typed_actor));
+  g.acknowledge(g.lead(), 1);
+  auto& growth = g.node.room->growth;
+  g.leave(400);
+  growth.note_peer_stops(raft::node_id{4}, {orders}, g.t.now());  // no voter
+  growth.note_peer_stops(raft::node_id{2}, {raft::group_id{1}}, g.t.now());
+  CHECK(g.takes("put"));
+  SECTION("its own") {
+    growth.restore({{orders, 600 * mib}});
+  }
+  SECTION("another's") {
+    growth.note_peer_stops(raft::node_id{3}, {orders}, g.t.now());
+  }
+  CHECK_FALSE(g.takes("put"));
+  CHECK_FALSE(g.takes("throw"));
+  CHECK_FALSE(g.takes(in_session(7, "put"), true));
+  CHECK(g.takes("delete"));
+  CHECK(g.takes(in_session(0, ""), true));
+  CHECK(g.takes(in_session(7, "delete"), true));
+}
+
+TEST_CASE("a follower drops the entries of a stopped group before they reach the reserve") {
+  tight_group g;
+  g.start_deleter();
+  g.node.room->growth.restore({{orders, 600 * mib}});
+  g.leave(400);
+  CHECK(g.stores("put"));  // the leader may not have known yet
+  g.leave(270);
+  CHECK(g.stores("put"));  // nor does a leader of the previous release ever learn of it
+  actors::send(*g.member, actors::level_agreed{{codec::level_of(codec::feature::growth_stops), 0}});
+  g.t.run();
+  CHECK_FALSE(g.stores("put"));
+  CHECK(g.stores("delete"));
+}
+
+TEST_CASE("the growth of groups has fixed bytes") {
+  using namespace std::string_literals;
+  const actors::growth_table::bytes_by_group grown{{raft::group_id{0x0102}, 3 * mib}};
+  const auto bytes = "\0\0\0\0\0\0\1\2\0\0\0\0\0\x30\0\0"s;
+  CHECK(groups::encode_growth(grown) == bytes);
+  CHECK(groups::decode_growth(bytes) == grown);
+  CHECK_FALSE(groups::decode_growth(bytes.substr(1)));
 }
 
 TEST_CASE("a node is faulty once a write has hung for long, wherever it hangs") {

@@ -1,18 +1,28 @@
 """A node with a full disk runs on without writes, transfers leadership, and catches up as soon as
-there is free space. Each node has its own small tmpfs, which is removed when it exits."""
+there is free space. Before that, it stops the groups that grow most.
 
+Each node has its own small tmpfs, which is removed when it exits."""
+
+import concurrent.futures
 import contextlib
 import errno
 import os
 import pathlib
+import shutil
 import subprocess
+import threading
+import time
 import unittest
 
+from actor_routes_test import request
 from cluster import KV, Cluster
+from ctl import ctl
 from http_client import kv_target
+from programs import program
 from waiting import wait_until
 
 DISK = "192m"
+RESERVE = 48 << 20
 MOUNT = 'mkdir -p "$0" && mount -t tmpfs -o size=' + DISK + ' tmpfs "$0" && exec "$@"'
 IN_OWN_NAMESPACE = ["unshare", "--mount", "--propagation", "private"]
 
@@ -26,6 +36,15 @@ def may_mount():
 def ballast_of(node):
     """A file on the node's disk, as a path outside its mount namespace."""
     return pathlib.Path(f"/proc/{node.process.pid}/root{node.data}/ballast")
+
+
+def free_bytes(node):
+    return shutil.disk_usage(ballast_of(node).parent).free
+
+
+def leave_free(node, wanted):
+    with open(ballast_of(node), "ab") as ballast:
+        ballast.write(bytes(max(free_bytes(node) - wanted, 0)))
 
 
 def fill(node):
@@ -103,23 +122,141 @@ class FullDiskTest(unittest.TestCase):
 
     def test_disks_that_the_cluster_has_filled_are_emptied_by_deleting_keys(self):
         first = self.cluster.nodes[0]
-        # Leaves room for about 30 MiB beside the reserve.
+        # Leaves room for about 50 MiB beside the reserve.
         for node in self.cluster.nodes:
-            ballast_of(node).write_bytes(bytes(100 << 20))
+            ballast_of(node).write_bytes(bytes(90 << 20))
         stored = []
 
         def stays_full():
             while self.ask(first, "PUT", f"k{len(stored)}", os.urandom(1 << 19)).status == 200:
                 stored.append(f"k{len(stored)}")
             # The log first takes as much as the state, and must give that back.
-            return len(stored) > 40 and not any(node.is_ready() for node in self.cluster.nodes)
+            return len(stored) > 40
 
         wait_until(stays_full, "the state fills the disks")
+        for node in self.cluster.nodes:
+            leave_free(node, RESERVE - (1 << 20))
+        wait_until(lambda: not any(node.is_ready() for node in self.cluster.nodes), "full disks")
         for key in stored:
             wait_until(lambda gone=key: self.ask(first, "DELETE", gone).status in (200, 404), key)
-        for key in stored[:30]:
+        for key in stored[:10]:
             wait_until(lambda new=f"new-{key}": self.ask(first, "PUT", new, os.urandom(1 << 19))
                        .status == 200, "the space is used again")
+
+
+@unittest.skipUnless(may_mount(), "needs the right to mount")
+class NoisyTenantTest(unittest.TestCase):
+    def start(self, size, small):
+        """Only the first `small` nodes have a small disk."""
+        self.cluster = self.enterContext(Cluster(size))
+        for node in self.cluster.nodes:
+            node.program = program("unruly_kind")
+        for node in self.cluster.nodes[:small]:
+            node.prefix = [*IN_OWN_NAMESPACE, "sh", "-c", MOUNT, str(node.data)]
+        self.cluster.start()
+        self.tight, self.asked = self.cluster.nodes[0], self.cluster.nodes[-1]
+        for name in "first", "second", "quiet":
+            self.ctl("group", "create", f"records:{name}")
+
+    def ctl(self, *arguments):
+        return ctl(self.cluster.endpoints(), *arguments).stdout.decode()
+
+    def write(self, name, body):
+        return request(self.asked, "POST", f"/admin/v1/groups/records:{name}/command", body)
+
+    def flood(self, name, prefix=b""):
+        """Writes until nothing has been accepted for three seconds; returns the last rejection."""
+        def write_on(_):
+            accepted_at = time.monotonic()
+            for _ in range(5000):
+                answer = self.write(name, prefix + os.urandom(1 << 18))
+                if answer.status == 200:
+                    accepted_at = time.monotonic()
+                    continue
+                self.assertEqual(answer.status, 507, answer.body)
+                if time.monotonic() - accepted_at > 3:
+                    return answer.body.decode()
+                time.sleep(0.1)
+            raise AssertionError("the group is never stopped")
+
+        with concurrent.futures.ThreadPoolExecutor(8) as pool:
+            return list(pool.map(write_on, range(8)))[-1]
+
+    @contextlib.contextmanager
+    def quiet_tenant(self):
+        ends = threading.Event()
+
+        def write_on():
+            while not ends.wait(0.02):
+                answer = self.write("quiet", b"note")
+                self.assertEqual(answer.status, 200, answer.body)
+                self.assertGreater(free_bytes(self.tight), RESERVE)
+
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            writing = pool.submit(write_on)
+            try:
+                yield
+            finally:
+                ends.set()
+            writing.result()
+
+    def stopped(self):
+        found = self.asked.get_json("/admin/v1/health")["findings"]
+        return [each["group"] for each in found if each["kind"] == "group_growth"]
+
+    def await_writes(self, name):
+        for _ in range(40):
+            wait_until(lambda: self.write(name, os.urandom(1 << 19)).status == 200, "writes resume")
+
+    def test_a_followers_disk_stops_two_noisy_tenants_in_turn_and_a_quiet_one_goes_on(self):
+        self.start(3, small=1)
+        for name in "first", "second":
+            self.cluster.transfer(f"records:{name}", self.asked)
+        with self.quiet_tenant():
+            self.assertIn("the disk of node 1 is nearly full", self.flood("first"))
+            self.assertLess(free_bytes(self.tight), RESERVE * 9 // 4)
+            self.assertEqual(self.stopped(), ["records:first"])
+            self.assertIn("group records:first has grown by", self.ctl("doctor"))
+            self.assertEqual(self.write("second", b"note").status, 200)
+            self.flood("second")
+            self.cluster.transfer("records:first", self.cluster.nodes[1])
+            self.assertEqual(self.write("first", b"note").status, 507)
+            self.assertEqual(self.write("first", b"clear").status, 200)
+            self.await_writes("first")
+
+    def test_a_stop_survives_a_restart_and_a_lying_processor(self):
+        # The disk must outlive the node, so another process holds its mount namespace.
+        self.cluster = self.enterContext(Cluster(1))
+        self.tight = self.asked = node = self.cluster.nodes[0]
+        holder = self.enterContext(subprocess.Popen(
+            [*IN_OWN_NAMESPACE, "sh", "-c", MOUNT, str(node.data), "sh", "-c", "echo; exec cat"],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE))
+        holder.stdout.readline()
+        node.program = program("unruly_kind")
+        node.prefix = ["nsenter", "--mount", "--target", str(holder.pid)]
+        self.cluster.start()
+        for name in "first", "quiet":
+            self.ctl("group", "create", f"records:{name}")
+        with self.quiet_tenant():
+            self.flood("first")
+            self.flood("first", b"lie")
+        node.kill()
+        self.cluster.start()
+        wait_until(lambda: self.stopped() == ["records:first"], "the same group is stopped")
+        self.assertEqual(self.write("first", b"note").status, 507)
+        self.assertEqual(self.write("quiet", b"note").status, 200)
+
+    def test_records_expire_on_full_disks_and_writes_resume(self):
+        self.start(3, small=3)
+        self.flood("first")
+        for node in self.cluster.nodes:
+            leave_free(node, RESERVE * 3 // 4)
+        wait_until(lambda: not any(node.is_ready() for node in self.cluster.nodes), "full disks")
+        wait_until(lambda: self.write("quiet", b"note").status == 507, "writes are rejected")
+        wait_until(lambda: self.write("first", b"clear in a second").status == 200, "a deletion")
+        wait_until(lambda: all(node.is_ready() for node in self.cluster.nodes), "free space")
+        wait_until(lambda: self.write("quiet", b"note").status == 200, "writes resume")
+        wait_until(lambda: self.write("first", b"note").status == 200, "also for the noisy tenant")
 
 
 if __name__ == "__main__":

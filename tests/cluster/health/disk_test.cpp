@@ -29,4 +29,15 @@ TEST_CASE("an app is named once a majority of a shard's voters has no space") {
   CHECK(found.app == "shop");
 }
 
+TEST_CASE("the groups that a filling disk has stopped are one warning, the largest growth first") {
+  auto seen = placed();
+  seen.nodes[1].stopped_growth = {{"a", 5U << 20U}, {"shop:0", 90U << 20U}};
+  seen.nodes[2].stopped_growth = {{"shop:0", 80U << 20U}};
+  CHECK_THAT(only_finding(seen), Catch::Contains("group shop:0 has grown by 90 MiB") &&
+                                     Catch::Contains("also stopped: a"));
+  const auto found = diagnose(seen).findings.back();
+  CHECK(found.kind.name == "group_growth");
+  CHECK(found.groups == std::vector<std::string>{"shop:0", "a"});
+}
+
 }  // namespace troupe::health::testing

@@ -33,6 +33,7 @@ std::vector<fault> faults_of_nodes() {
       [](survey& s) {
         s.nodes[1].machine = {.time_ms = 1, .disk_bytes = 999, .open_files_max = 1};
       },
+      [](survey& s) { s.nodes[1].stopped_growth["a"] = 1; },
       [](survey& s) { s.nodes[1].machine.connections = 100; },
       [](survey& s) { s.nodes[1].machine.certificate_expiry_ms = 1; },
       [](survey& s) { s.nodes[0].machine.is_disk_full = s.nodes[1].machine.is_disk_full = true; },

@@ -69,6 +69,12 @@ TEST_CASE("a health report has fixed bytes, and a truncated one is rejected") {
   report.level = 5;
   const auto of_level_5 = decode_report(encode_report(report)).value();
   CHECK(of_level_5.workers.at("shop").unserved_types.at("render").waiting == 8);
+  report.stopped_growth["t:a"] = 9;
+  report.level = 7;
+  CHECK(decode_report(encode_report(report)).value().stopped_growth.empty());
+  report.level = 8;
+  CHECK(encode_report(report).ends_with("\x81\xa3t:a\x09"));
+  CHECK(decode_report(encode_report(report)).value().stopped_growth == report.stopped_growth);
 }
 
 }  // namespace troupe::health::testing
