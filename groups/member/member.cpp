@@ -404,7 +404,7 @@ void member::take_turn() {
 void member::reject_overdue(clock::time_point now) {
   const auto cutoff = open_ ? pace_.take_cutoff(now) : std::nullopt;
   if (!cutoff) return;
-  for (const auto& r : open_->take_due(*cutoff)) {
+  for (const auto& r : open_->take_due(now, *cutoff)) {
     r.done->fail(error_code::overloaded,
                  "group '" + replica_.spec.name +
                      "' is slowed down because it uses the most of a busy node, and the write "

@@ -29,7 +29,9 @@ class query_turns {
 
   void add(const Group& group, Query query) {
     // A group that was idle has saved no time.
-    auto& line = lines_.try_emplace(group, least_time_).first->second;
+    const auto [found, was_idle] = lines_.try_emplace(group, least_time_);
+    auto& line = found->second;
+    if (was_idle) line.is_quick = std::erase(idle_and_slow_, group) == 0;
     line.waiting.push_back(std::move(query));
     if (line.waiting.size() == 1) enter(group, line);
   }
@@ -87,6 +89,8 @@ class query_turns {
   }
 
  private:
+  static constexpr std::size_t remembered_max = 64;
+
   using position = std::tuple<std::size_t, duration, std::uint64_t>;
   using order = std::map<position, Group>;
 
@@ -107,7 +111,10 @@ class query_turns {
   }
   void drop_if_idle(const Group& group) {
     const auto found = lines_.find(group);
-    if (found->second.running == 0) lines_.erase(found);
+    if (found->second.running > 0) return;
+    if (!found->second.is_quick) idle_and_slow_.push_back(group);
+    if (idle_and_slow_.size() > remembered_max) idle_and_slow_.pop_front();
+    lines_.erase(found);
   }
   [[nodiscard]] order::const_iterator next() const {
     if (running_ < threads_) return order_.begin();
@@ -120,7 +127,8 @@ class query_turns {
 
   std::size_t threads_;
   std::map<Group, group_line> lines_;
-  order order_;  ///< the groups that have a query waiting
+  order order_;                      ///< the groups that have a query waiting
+  std::deque<Group> idle_and_slow_;  ///< they may be sending one query at a time
   std::size_t running_ = 0;
   duration least_time_{};  ///< of the groups that have started a query lately
   std::uint64_t arrivals_ = 0;

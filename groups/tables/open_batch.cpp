@@ -44,9 +44,11 @@ open_batch::portion open_batch::take_up_to(std::uint64_t cost_max) {
   return taken;
 }
 
-std::vector<propose_request> open_batch::take_due(clock::time_point cutoff) {
+std::vector<propose_request> open_batch::take_due(clock::time_point now, clock::time_point cutoff) {
   const std::lock_guard lock(guard_);
-  const auto is_kept = [cutoff](const propose_request& r) { return r.deadline > cutoff; };
+  const auto is_kept = [&](const propose_request& r) {
+    return r.deadline > cutoff || r.deadline - now > now - r.came;
+  };
   const auto left = std::span(proposals_).subspan(first_);
   if (std::ranges::all_of(left, is_kept)) return {};
   const auto due = std::ranges::stable_partition(left, is_kept);

@@ -30,8 +30,10 @@ class open_batch {
   };
   /// The oldest proposals, up to and including the one that reaches `cost_max`.
   [[nodiscard]] portion take_up_to(std::uint64_t cost_max);
-  /// The proposals whose deadline is no later than `cutoff`. The batch stays open.
-  [[nodiscard]] std::vector<propose_request> take_due(clock::time_point cutoff);
+  /// The proposals whose deadline is no later than `cutoff`, and that have waited for half of their
+  /// timeout. The batch stays open.
+  [[nodiscard]] std::vector<propose_request> take_due(clock::time_point now,
+                                                      clock::time_point cutoff);
 
  private:
   void drop_taken();

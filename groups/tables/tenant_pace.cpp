@@ -96,6 +96,8 @@ void tenant_pace::advance(std::unique_lock<std::mutex>& lock, time_point now) {
   if (!limit_ || !announce_ || now < announces_at_) return;
   announces_at_ = now + announce_interval;
   const auto announced = static_cast<std::uint64_t>(*limit_);
+  actors::log_debug("pace: strain {:.2f}, busiest group {:.0f}, quietest tenant {:.0f}, limit {}",
+                    strain_, rates.busiest_group, rates.quietest_tenant, announced);
   lock.unlock();
   announce_(announced, now);
   lock.lock();

@@ -280,6 +280,13 @@ TEST_CASE("pace: a write that cannot have its turn in time is rejected, and is n
   CHECK(g.appended_in(300ms) == "ijk");
 }
 
+TEST_CASE("pace: a write with a short timeout is not rejected if its turn comes soon") {
+  paced_leader g;
+  g.add("abc", 100ms);
+  CHECK(g.appended_in(20ms) == "abc");
+  CHECK(g.heard->empty());
+}
+
 TEST_CASE("pace: the writes that wait go to the new leader") {
   paced_leader g;
   g.add("abcde");

@@ -54,6 +54,16 @@ TEST_CASE("groups with slow queries take turns, and leave the further thread to 
   CHECK(turns.start_all() == "q");
 }
 
+TEST_CASE("a group that sends one slow query at a time does not keep the further thread") {
+  two_threads turns;
+  turns.add_many('a', 10);
+  turns.add('b', 0);
+  REQUIRE(turns.start_all() == "aba");
+  turns.finish('b', 1s);
+  turns.add('b', 1);
+  CHECK_FALSE(turns.can_start());
+}
+
 TEST_CASE("groups get equal time on a query thread, however long their queries take") {
   troupe::groups::query_turns<char, int> turns(1);
   for (int i = 0; i < 1000; ++i) turns.add('s', i);
