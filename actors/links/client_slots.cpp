@@ -60,7 +60,7 @@ client_slot* client_slots::choose_for_newcomers() {
   if (!crowd) return nullptr;
   // That gives newcomers more time for their first request, and harms no client's state.
   const auto largest = settled_.largest();
-  if (largest && settled_.held_by(*largest) > newcomers_.held_by(*crowd)) {
+  if (largest && settled_.held_by(*largest) > newcomers_.total()) {
     if (auto* const found = settled_.cheapest(*largest, connection_activity::waiting)) {
       return as_slot(found);
     }

@@ -112,12 +112,14 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
     return answers_memory_.grow_to(sending_bytes_ + replies_.bytes() + answer_bytes);
   }
 
-  void reply(const codec::request_reply& r) override { reply(r, false); }
+  /// Where a request was counted: nowhere, in `pending_`, or also in `writes_`.
+  enum class counted : std::uint8_t { no, as_pending, as_write };
 
-  /// `is_write`: it was counted in `writes_`.
-  void reply(const codec::request_reply& r, bool is_write) {
-    auto early = r.data.size() > codec::payload_bytes_max ? collect(too_large(r), is_write)
-                                                          : collect(r, is_write);
+  void reply(const codec::request_reply& r) override { reply(r, counted::as_pending); }
+
+  void reply(const codec::request_reply& r, counted how) {
+    auto early =
+        r.data.size() > codec::payload_bytes_max ? collect(too_large(r), how) : collect(r, how);
     if (!early.empty()) connection_->send_at_once(std::move(early), [this] { --early_sends_; });
   }
 
@@ -141,10 +143,10 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   }
 
   /// Frames that are to be sent now, if any.
-  std::string collect(const codec::request_reply& r, bool is_write) {
+  std::string collect(const codec::request_reply& r, counted how) {
     std::lock_guard lock(replying_);
-    pending_.remove(r.id);
-    if (is_write) {
+    if (how != counted::no) pending_.remove(r.id);
+    if (how == counted::as_write) {
       --writes_;
       has_queued_result_ = true;
     }
@@ -443,12 +445,13 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
       const auto answers = answers_to(*arrived, std::move(memory));
       service_->requests(std::move(*arrived), answers);
     }
-    for (const auto id : refused) {
-      reply(refusal(id, error_code::overloaded,
-                    has_memory ? "more than " + std::to_string(options_.requests_max) +
-                                     " pending requests on one connection"
-                               : std::string(has_slot ? no_memory : no_slot)));
-    }
+    if (refused.empty()) return;
+    // After `overloaded` a client would try no other node.
+    const auto code = has_slot ? error_code::overloaded : error_code::unreachable;
+    const auto why = has_memory ? "more than " + std::to_string(options_.requests_max) +
+                                      " pending requests on one connection"
+                                : std::string(has_slot ? no_memory : no_slot);
+    for (const auto id : refused) reply(refusal(id, code, why), counted::no);
   }
 
   /// The connection counts for the group that it has addressed last.
@@ -463,12 +466,12 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
     return true;
   }
 
-  /// All of them are to be answered from now on. Removes those that may not wait for it.
+  /// Removes the requests that may not wait for an answer, and returns their IDs.
   std::vector<std::uint64_t> count(std::vector<codec::request>& asked, bool has_room) {
     std::vector<std::uint64_t> refused;
     const std::lock_guard lock(replying_);
     std::erase_if(asked, [&](const codec::request& r) {
-      const bool is_taken = pending_.add(r.id, r.group) && has_room;
+      const bool is_taken = has_room && pending_.add(r.id, r.group);
       if (!is_taken) refused.push_back(r.id);
       return !is_taken;
     });
@@ -535,7 +538,7 @@ class client_frame_sink : public reply_sink {
     if (is_read && !to_->has_room_for(r.data.size())) {
       return to_->reply(refusal(r.id, error_code::overloaded, std::string(no_memory)));
     }
-    to_->reply(r, !is_read);
+    to_->reply(r, is_read ? session::counted::as_pending : session::counted::as_write);
   }
   [[nodiscard]] const std::string* client() const override { return to_->client(); }
   [[nodiscard]] std::uint64_t connection() const override { return to_->connection(); }

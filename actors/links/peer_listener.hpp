@@ -4,7 +4,7 @@
 //
 // Clients cannot keep nodes out, because a node needs none of their slots (client_slots.hpp). Nor
 // can they fill the memory: what they send, and what is answered and not read, counts in a budget.
-// Beyond either limit the tenant that has the most gives way, or its requests are `overloaded`.
+// Beyond either limit the tenant that has the most gives way, or its requests are rejected.
 #pragma once
 
 #include <boost/asio/io_context.hpp>

@@ -19,16 +19,17 @@ class pending_requests {
  public:
   explicit pending_requests(std::size_t requests_max) : requests_max_(requests_max) {}
 
-  /// False: reject it. Each request counts until remove(), even a rejected one.
+  /// False: reject it. Otherwise it counts until remove().
   [[nodiscard]] bool add(std::uint64_t id, std::string_view group) {
-    const auto before = count_++;
     // The second half shows well enough who fills the connection, and others never pay for it.
-    if (before < requests_max_ / 2) return true;
-    const auto key = tenant_hash(group);
-    const bool fits = before < requests_max_ ||
-                      (before / 2 < requests_max_ && shares_.gives_way_to(key).has_value());
-    if (fits && groups_.try_emplace(id, key).second) shares_.add(key);
-    return fits;
+    if (count_ >= requests_max_ / 2) {
+      const auto key = tenant_hash(group);
+      const bool is_full = count_ >= requests_max_;
+      if (is_full && (count_ / 2 >= requests_max_ || !shares_.gives_way_to(key))) return false;
+      if (groups_.try_emplace(id, key).second) shares_.add(key);
+    }
+    ++count_;
+    return true;
   }
 
   void remove(std::uint64_t id) {

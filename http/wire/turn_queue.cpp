@@ -18,8 +18,8 @@ turn_queue::turn turn_queue::try_take(std::uint64_t tenant) {
 
 turn_queue::ticket turn_queue::wait(std::function<void(turn)> granted, std::uint64_t tenant) {
   std::unique_lock lock(mutex_);
-  const auto given = next_ticket_++;
-  waiting_.emplace(given, waiter{tenant, std::move(granted)});
+  const ticket given{tenant, next_number_++};
+  waiting_.emplace(given, std::move(granted));
   grant(std::move(lock));
   return given;
 }
@@ -49,11 +49,13 @@ turn_queue::turn turn_queue::make_turn(std::uint64_t tenant) {
 void turn_queue::grant(std::unique_lock<std::mutex> lock) {
   if (std::exchange(is_granting_, true)) return;
   while (taken_.total() < turns_ && !waiting_.empty()) {
-    const auto tenant = waiting_.begin()->second.tenant;
+    auto at = waiting_.upper_bound({last_tenant_, UINT64_MAX});
+    if (at == waiting_.end()) at = waiting_.begin();
+    const auto tenant = last_tenant_ = at->first.first;
     taken_.add(tenant);
-    auto next = waiting_.extract(waiting_.begin());
+    auto next = waiting_.extract(at);
     lock.unlock();
-    actors::contained("a waiting response", [&] { next.mapped().granted(make_turn(tenant)); });
+    actors::contained("a waiting response", [&] { next.mapped()(make_turn(tenant)); });
     next = {};
     lock.lock();
   }

@@ -1,4 +1,4 @@
-// turn_queue: lets a few holders work at once, and the others in the order in which they asked.
+// turn_queue: lets a few holders work at once, and the others' tenants in rotation.
 // A tenant does not wait behind another that holds more turns, but gets an extra one, up to twice
 // the usual number. Independent of the work. Thread-safe and non-blocking.
 //
@@ -11,6 +11,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <utility>
 
 #include "actors/fair_shares.hpp"
 
@@ -21,7 +22,8 @@ class turn_queue : public std::enable_shared_from_this<turn_queue> {
  public:
   /// It ends when its last copy is destroyed.
   using turn = std::shared_ptr<void>;
-  using ticket = std::uint64_t;
+  /// A tenant, and a number that rises.
+  using ticket = std::pair<std::uint64_t, std::uint64_t>;
 
   explicit turn_queue(std::size_t turns) : turns_(turns) {}
 
@@ -35,19 +37,15 @@ class turn_queue : public std::enable_shared_from_this<turn_queue> {
   void clear();
 
  private:
-  struct waiter {
-    std::uint64_t tenant;
-    std::function<void(turn)> granted;
-  };
-
   turn make_turn(std::uint64_t tenant);
   void grant(std::unique_lock<std::mutex> lock);
 
   std::mutex mutex_;
   const std::size_t turns_;
   actors::fair_shares<std::uint64_t> taken_;
-  ticket next_ticket_ = 0;
-  std::map<ticket, waiter> waiting_;
+  std::uint64_t next_number_ = 0;
+  std::uint64_t last_tenant_ = 0;  ///< whose waiter got a turn last
+  std::map<ticket, std::function<void(turn)>> waiting_;
   bool is_granting_ = false;
 };
 

@@ -25,4 +25,34 @@ TEST_CASE("blocking work limits its threads and jobs, and drops the waiting jobs
   CHECK_FALSE(work.post(job));
 }
 
+TEST_CASE("tenants take turns at blocking work, and only the largest is rejected at the limit") {
+  constexpr std::uint64_t noisy = 1;
+  constexpr std::uint64_t quiet = 2;
+  std::latch started(1);
+  std::latch released(1);
+  std::latch finished(4);
+  std::vector<std::uint64_t> order;
+  blocking_work work(1, 4);
+  const auto post = [&](std::uint64_t tenant) {
+    const auto job = [&, tenant] {
+      order.push_back(tenant);
+      finished.count_down();
+    };
+    return work.post(job, tenant);
+  };
+  const auto hold = [&] {
+    started.count_down();
+    released.wait();
+  };
+  REQUIRE(work.post(hold, noisy));
+  started.wait();
+  for (int i = 0; i < 3; ++i) CHECK(post(noisy));
+  CHECK_FALSE(post(noisy));
+  const bool is_taken = post(quiet);
+  released.count_down();
+  REQUIRE(is_taken);
+  finished.wait();
+  CHECK(order == std::vector{quiet, noisy, noisy, noisy});
+}
+
 }  // namespace troupe::actors::blocking_work_test

@@ -34,6 +34,7 @@ struct patient_service : actors::peer_service {
     for (const auto& r : arrived) asked.push_back(r.id);
     sink = from;
   }
+  void closed(std::uint64_t) override { ++closed_connections; }
   void answer(std::uint64_t id, std::size_t bytes) const {
     codec::request_reply r;
     r.id = id;
@@ -45,6 +46,7 @@ struct patient_service : actors::peer_service {
   std::shared_ptr<actors::reply_sink> sink;
   error refusal;  ///< of members; code ok: they are welcome
   int welcomes = 0;
+  int closed_connections = 0;
 };
 
 struct listener_rig {
@@ -366,24 +368,76 @@ TEST_CASE("where clients are asked who they are, nodes are not, and both come la
   late = nullptr;  // it holds a connection
 }
 
-TEST_CASE("clients leave room for the other nodes") {
-  door d(4, 4);
-  for (int i = 0; i < 3; ++i) CHECK(d.greet() == error_code::ok);
-  CHECK(d.greet() == error_code::overloaded);
-  CHECK(d.greet(door::node(2)) == error_code::ok);
+namespace {
+
+/// A further client of a rig's listener.
+struct second_client {
+  explicit second_client(listener_rig& of) : rig(of) {
+    socket.connect({boost::asio::ip::address_v4::loopback(), rig.listener->port()});
+    say(codec::frame_kind::hello, codec::encode(codec::hello{}));
+  }
+  void say(codec::frame_kind kind, const std::string& body) {
+    boost::asio::write(socket, boost::asio::buffer(codec::encode_frame(kind, body)));
+  }
+  /// Waits until the service has the request.
+  void ask(const std::string& group, codec::request_kind kind = codec::request_kind::query) {
+    codec::request r;
+    r.id = 1'000;
+    r.kind = kind;
+    r.group = group;
+    r.timeout_ms = 1000;
+    std::string body;
+    codec::append_request(r, body);
+    say(codec::frame_kind::requests, body);
+    REQUIRE(rig.run_until_asked(rig.service->asked.size() + 1));
+  }
+
+  listener_rig& rig;
+  tcp::socket socket{rig.blocking};
+};
+
+}  // namespace
+
+TEST_CASE("a client beyond the limit is rejected until another of its tenant leaves") {
+  actors::listener_options o;
+  o.clients_max = 1;
+  listener_rig r(o);
+  second_client first(r);
+  first.ask("g");
+  r.ask(1, 1);
+  REQUIRE(r.run_until([&] { return r.refused.contains(1); }));
+  first.socket.close();
+  REQUIRE(r.run_until([&] { return r.service->closed_connections == 1; }));
+  r.ask(2, 1);
+  CHECK(r.run_until_asked(2));
 }
 
-TEST_CASE("clients have a limit of their own, and one that leaves makes room") {
-  door d(100, 2);
-  CHECK(d.greet() == error_code::ok);
-  CHECK(d.greet() == error_code::ok);
-  CHECK(d.greet() == error_code::overloaded);
+TEST_CASE("a client that gives way keeps its connection until its write has a reply") {
+  actors::listener_options o;
+  o.clients_max = 3;
+  listener_rig r(o);
+  r.ask(1, 1, codec::request_kind::propose);
+  REQUIRE(r.run_until_asked(1));
+  const auto writer = r.service->sink;
+  // Its tenant's other connections write too, or they would go first.
+  std::deque<second_client> others;
+  for (int i = 0; i < 2; ++i) others.emplace_back(r).ask("g", codec::request_kind::propose);
+  others.emplace_back(r).ask("quiet");
+
+  r.io.poll();
+  r.ask(2, 1, codec::request_kind::propose);
+  REQUIRE(r.run_until([&] { return r.refused.contains(2); }));
+  CHECK_FALSE(r.closed);
+  r.service->sink = writer;
+  r.service->answer(1, GENERATE(std::size_t{1}, std::size_t{8} << 20U));
+  REQUIRE(r.run_until([&] { return r.closed; }));
+  CHECK(r.answered.contains(1));
+}
+
+TEST_CASE("clients leave room for the other nodes") {
+  door d(4, 4);
+  for (int i = 0; i < 20; ++i) CHECK(d.greet() == error_code::ok);
   CHECK(d.greet(door::node(2)) == error_code::ok);
-  d.open.front().close();
-  // As soon as the listener has noticed.
-  while (d.greet() == error_code::overloaded) {
-  }
-  CHECK(d.greet() == error_code::overloaded);
 }
 
 TEST_CASE("a node finds its place though others that say nothing have taken all of them") {

@@ -104,6 +104,23 @@ TEST_CASE("at the limit a new TLS handshake evicts a stalled one or is rejected"
   CHECK(all.begin(-4, now, {}));
 }
 
+TEST_CASE("at the limit the address with the most TLS handshakes loses its oldest") {
+  using actors::handshakes;
+  const socket_pair oldest;
+  const handshakes::clock::time_point now;
+  const auto timeout = handshakes::stalled_after;
+  handshakes all;
+  REQUIRE(all.begin(-1, now, timeout, "quiet"));
+  REQUIRE(all.begin(oldest.ends[0], now, timeout, "noisy"));
+  for (std::size_t i = 2; i < handshakes::count_max; ++i) {
+    REQUIRE(all.begin(-1, now, timeout, "noisy"));
+  }
+  CHECK_FALSE(all.begin(-2, now, timeout, "noisy"));
+  REQUIRE(all.begin(-2, now, timeout, "quiet"));
+  char none = 0;
+  CHECK(recv(oldest.ends[1], &none, 1, MSG_DONTWAIT) == 0);
+}
+
 /// The server echoes each frame. Nothing runs until the test polls.
 struct echo {
   echo() {

@@ -229,18 +229,23 @@ TEST_CASE("200 idle connections cost nobody anything") {
   CHECK(eventually([&] { return s.connections() == 0; }));
 }
 
-TEST_CASE("connections beyond the limit are closed at once, and room is found again") {
+TEST_CASE("at the limit an idle connection gives way, and a health check needs no slot") {
   http::server_options o;
   o.connections_max = 3;
   running_server s(o);
   std::vector<http_client> held;
   for (int i = 0; i < 3; ++i) {
     held.push_back(s.connect());
-    REQUIRE(held.back().get("/health/live").status == 200);
+    REQUIRE(held.back().get("/kv/v1/a").status == 404);
   }
-  CHECK(s.connect().is_closed());
-  held.pop_back();
-  CHECK(eventually([&] { return s.get("/health/live").status == 200; }));
+  auto probe = s.connect();
+  CHECK(probe.get("/health/live").status == 200);
+  for (auto& c : held) CHECK(c.get("/kv/v1/a").status == 404);
+
+  CHECK(s.connect().get("/kv/v1/a").status == 404);
+  CHECK(held.front().read_reply().status == 429);
+  CHECK(held.front().is_closed());
+  CHECK(held.back().get("/kv/v1/a").status == 404);
 }
 
 TEST_CASE("a port in use is an error that names setting, value and cure") {

@@ -62,9 +62,12 @@ class GrpcConnectionsTest(unittest.TestCase):
         cluster.start()
         self.assertIn("212 gRPC connections", node.log.read_text())
         for _ in range(212):
-            self.link_to(node).ask("HealthCheckRequest", {})
-        with self.assertRaises(ConnectionError):
-            self.link_to(node).ask("HealthCheckRequest", {})
+            self.assertEqual(self.link_to(node).ask("ServiceListRequest", {})[1]["resultCode"], 200)
+        # Behind one address, another namespace is another tenant.
+        extra = self.link_to(node)
+        self.assertIn("limit of gRPC connections", extra.ask("ServiceListRequest", {})[1]["message"])
+        other = self.link_to(node).ask("ServiceListRequest", {"namespace": "other"})
+        self.assertEqual(other[1]["resultCode"], 200)
         self.assertTrue(node.is_ready())
 
     def test_a_single_node_that_stops_closes_its_streams_at_once(self):

@@ -2,6 +2,7 @@
 #include "nacos/grpc/server.hpp"
 
 #include <catch2/catch.hpp>
+#include <deque>
 
 #include "actors/links/memory_budget.hpp"
 #include "tests/nacos/grpc/running_grpc.hpp"
@@ -180,14 +181,24 @@ TEST_CASE("a response that exceeds the memory limit becomes an error") {
   CHECK(client.until([&] { return options.client_memory->used_bytes() == 0; }));
 }
 
-TEST_CASE("connections beyond the limit are closed") {
+TEST_CASE("at the limit of connections only the tenant that has the most loses one") {
   grpc::server_options options;
-  options.connections_max = 1;
+  options.connections_max = 2;
   running_grpc node(options);
-  grpc_client first(node.server.port());
-  first.ask(said("ServerCheckRequest"));
-  CHECK(grpc_client(node.server.port()).until_closed());
-  CHECK(first.ask(said("ServerCheckRequest")).type == "ServerCheckRequest");
+  std::deque<grpc_client> clients;
+  const auto connect = [&](std::string_view namespace_id) {
+    clients.emplace_back(node.server.port()).open_stream();
+    const auto link = node.events->link(clients.size());
+    // Its response shows that the connection has noted its stream.
+    clients.back().ask(said("ServerCheckRequest"));
+    return link->take_slot("", namespace_id);
+  };
+  CHECK(connect("noisy"));
+  CHECK(connect("noisy"));
+  CHECK_FALSE(connect("noisy"));
+  CHECK(connect("quiet"));
+  CHECK(clients[0].until_closed());
+  CHECK(clients[1].ask(said("ServerCheckRequest")).type == "ServerCheckRequest");
 }
 
 TEST_CASE("a bind error names the gRPC port and its setting") {
