@@ -57,6 +57,7 @@ class metered_state::metered_write final : public state_write {
     state_->bytes_ += growth_;
     state_->grown_bytes_ += static_cast<std::uint64_t>(std::max<std::int64_t>(growth_, 0));
     state_->metered_to_ = at.index;
+    state_->publish();
     return done;
   }
 
@@ -83,10 +84,9 @@ void metered_state::set_metered(bool is_metered) {
 }
 
 size_reading metered_state::size() {
-  const std::scoped_lock lock(guard_);
-  check_continuity();
-  const bool is_known = quality_ != size_reading::quality::unknown && bytes_ > 0;
-  return {quality_, is_known ? static_cast<std::uint64_t>(bytes_) : 0, grown_bytes_, metered_to_};
+  if (const std::unique_lock lock(guard_, std::try_to_lock); lock) check_continuity();
+  const std::scoped_lock lock(reading_guard_);
+  return reading_;
 }
 
 bool metered_state::count(std::uint64_t bytes_max) {
@@ -124,10 +124,12 @@ bool metered_state::count(std::uint64_t bytes_max) {
     return false;
   }
   bytes_ += bytes;
-  if (!is_complete) return true;
-  quality_ = size_reading::quality::exact;
-  count_.reset();
-  return false;
+  if (is_complete) {
+    quality_ = size_reading::quality::exact;
+    count_.reset();
+  }
+  publish();
+  return !is_complete;
 }
 
 /// A batch that began before the meter was turned on commits without it.
@@ -139,6 +141,14 @@ void metered_state::check_continuity() {
 void metered_state::forget() {
   quality_ = size_reading::quality::unknown;
   count_.reset();
+  publish();
+}
+
+void metered_state::publish() {
+  const bool is_known = quality_ != size_reading::quality::unknown && bytes_ > 0;
+  const std::scoped_lock lock(reading_guard_);
+  reading_ = {quality_, is_known ? static_cast<std::uint64_t>(bytes_) : 0, grown_bytes_,
+              metered_to_};
 }
 
 }  // namespace troupe::persistence

@@ -44,6 +44,7 @@ class metered_state final : public group_state, public std::enable_shared_from_t
   }
 
   void set_metered(bool is_metered);
+  /// Does not wait for a batch that is being committed.
   [[nodiscard]] size_reading size();
   /// Counts about `bytes_max` further bytes, and blocks meanwhile. False if there is no more to do:
   /// the size is exact, the meter is off, or a read has failed. Only one thread may call it.
@@ -58,6 +59,7 @@ class metered_state final : public group_state, public std::enable_shared_from_t
 
   void check_continuity();
   void forget();
+  void publish();
 
   const std::shared_ptr<group_state> stored_;
   std::atomic<bool> is_metered_{false};
@@ -69,6 +71,9 @@ class metered_state final : public group_state, public std::enable_shared_from_t
   std::int64_t bytes_ = 0;
   std::uint64_t grown_bytes_ = 0;
   raft::log_index metered_to_;
+
+  std::mutex reading_guard_;
+  size_reading reading_;
 };
 
 }  // namespace troupe::persistence

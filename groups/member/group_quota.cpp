@@ -93,8 +93,12 @@ void group_quota::ask_for_count(bool is_urgent) {
   if (!queued.expired()) return;
   const auto mark = std::make_shared<int>();
   queued = mark;
-  const auto done = [mark, is_urgent, self = replica_.host.self] {
-    if (is_urgent) actors::send(self, actors::flush{});
+  // After a read error, a flush would only ask for the next count at once.
+  const auto done = [mark, is_urgent, self = replica_.host.self, weak = std::weak_ptr(state_)] {
+    const auto state = is_urgent ? weak.lock() : nullptr;
+    if (state && state->size().is == persistence::size_reading::quality::exact) {
+      actors::send(self, actors::flush{});
+    }
   };
   replica_.node.sizes->add({state_, done}, is_urgent);
 }
@@ -123,7 +127,8 @@ std::vector<propose_request> group_quota::admit(std::vector<propose_request>& pr
   for (; next != proposals.end(); ++next) {
     const auto command = quota_command_of(*next);
     const auto made = rule_->decide(command);
-    if (made != quota_decision::accept && frees_space(replica_, *next)) {
+    if (made != quota_decision::accept && rule_->may_excuse() && frees_space(replica_, *next)) {
+      rule_->excuse(command);
       admitted.push_back(std::move(*next));
       continue;
     }

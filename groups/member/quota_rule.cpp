@@ -18,6 +18,9 @@ constexpr std::chrono::seconds idle_writer_after{2};
 /// available.
 constexpr std::chrono::seconds count_wait_max{1};
 constexpr double growth_decay = 0.9;
+/// A deletion may also write a little, such as a new offset.
+constexpr std::uint64_t excused_growth_bytes_max = 64U << 10U;
+constexpr std::chrono::seconds doubted_excuse_interval{1};
 constexpr std::size_t session_gaps_max = 1024;
 
 std::int64_t second_of(quota_rule::time_point time) {
@@ -32,6 +35,9 @@ void quota_rule::begin_round(const quota& limits, const persistence::size_readin
   size_ = size;
   refill(now);
   follow_flights(last);
+  const bool is_full =
+      size.is == size_quality::exact && size.bytes >= limits.size_max.value_or(UINT64_MAX);
+  least_full_bytes_ = is_full ? std::min(least_full_bytes_, size.bytes) : UINT64_MAX;
   if (size.is == size_quality::exact || !limits.size_max) {
     counting_since_.reset();
   } else if (!counting_since_) {
@@ -59,20 +65,23 @@ void quota_rule::follow_flights(raft::log_index last) {
   if (!limits_.size_max) {
     inherited_.reset();
     flights_.clear();
-    round_bytes_ = in_flight_bytes_ = 0;
+    round_ = in_flight_ = {};
     return;
   }
   if (!inherited_) inherited_ = last;
-  if (round_bytes_ > 0) flights_.push_back({last, std::exchange(round_bytes_, 0)});
-  std::uint64_t ended_bytes = 0;
+  round_.through = last;
+  if (round_.commands > 0) flights_.push_back(std::exchange(round_, {}));
+  const auto before = in_flight_;
   for (; !flights_.empty() && flights_.front().through <= size_.applied; flights_.pop_front()) {
-    ended_bytes += flights_.front().bytes;
+    in_flight_.bytes -= flights_.front().bytes;
+    in_flight_.commands -= flights_.front().commands;
   }
-  in_flight_bytes_ -= ended_bytes;
+  const auto ended_bytes = before.bytes - in_flight_.bytes;
   if (ended_bytes > 0) {
     const auto grown = static_cast<double>(size_.grown_bytes - grown_bytes_);
-    growth_per_byte_ = std::max({1.0, grown / static_cast<double>(ended_bytes),
-                                 growth_per_byte_.value_or(0) * growth_decay});
+    growth_per_byte_ =
+        std::max({1.0, grown / static_cast<double>(ended_bytes), growth_per_byte_ * growth_decay});
+    commands_max_ = std::max(2 * before.commands, commands_max_ / 2);
   }
   if (ended_bytes > 0 || flights_.empty()) grown_bytes_ = size_.grown_bytes;
 }
@@ -80,10 +89,9 @@ void quota_rule::follow_flights(raft::log_index last) {
 bool quota_rule::must_wait() const {
   if (!limits_.size_max) return false;
   if (counting_since_ && now_ < *counting_since_ + count_wait_max) return true;
-  if (size_.applied < inherited_) return true;
-  if (in_flight_bytes_ == 0) return false;
-  return !growth_per_byte_ || static_cast<double>(in_flight_bytes_) * *growth_per_byte_ >=
-                                  static_cast<double>(*limits_.size_max - size_.bytes);
+  if (size_.applied < inherited_ || in_flight_.commands >= commands_max_) return true;
+  return static_cast<double>(in_flight_.bytes) * growth_per_byte_ >=
+         static_cast<double>(*limits_.size_max - size_.bytes);
 }
 
 bool quota_rule::follows_gap(const command& next) const {
@@ -112,8 +120,21 @@ void quota_rule::record(const command& next, decision made) {
   const auto bytes = std::max<std::uint64_t>(next.bytes, 1);
   allowance_ -= static_cast<double>(bytes);
   bytes_this_second_ += bytes;
-  round_bytes_ += bytes;
-  in_flight_bytes_ += bytes;
+  for (auto* const sum : {&round_, &in_flight_}) {
+    sum->bytes += bytes;
+    ++sum->commands;
+  }
+}
+
+bool quota_rule::may_excuse() const {
+  const bool has_grown =
+      size_.bytes > least_full_bytes_ && size_.bytes - least_full_bytes_ > excused_growth_bytes_max;
+  return !has_grown || now_ >= excused_at_ + doubted_excuse_interval;
+}
+
+void quota_rule::excuse(const command& next) {
+  excused_at_ = now_;
+  record(next, decision::accept);
 }
 
 std::uint64_t quota_rule::write_rate(time_point now) const {

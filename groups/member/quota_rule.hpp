@@ -3,7 +3,8 @@
 //
 // Size. A group that has reached its limit rejects commands. Below it, a command waits while those
 // in flight could take the group there, because only applying them shows whether they do. So the
-// last command passes alone, and one that overwrites data is delayed but not rejected.
+// last command passes alone, and one that overwrites data is delayed but not rejected. What a
+// command adds is estimated from the recent ones, so the number in flight may at most double.
 //
 // Rate. An allowance of bytes grows with the time. A command passes while the allowance is positive
 // and may overdraw it, so a command of any size is possible.
@@ -46,8 +47,13 @@ class quota_rule {
   void begin_round(const quota& limits, const persistence::size_reading& size, raft::log_index last,
                    time_point now);
   [[nodiscard]] decision decide(const command& next) const;
-  /// Follows each decision that is carried out. A command that frees space passes without it.
+  /// Follows each decision that is carried out.
   void record(const command& next, decision made);
+  /// Whether a command that frees space passes in spite of the decision. If such commands have
+  /// grown the state, the processor is wrong about some of them, and only one passes each second.
+  [[nodiscard]] bool may_excuse() const;
+  /// In place of record().
+  void excuse(const command& next);
 
   /// The bytes that were accepted in the last whole second.
   [[nodiscard]] std::uint64_t write_rate(time_point now) const;
@@ -56,6 +62,7 @@ class quota_rule {
   struct flight {
     raft::log_index through;
     std::uint64_t bytes = 0;
+    std::uint64_t commands = 0;
   };
 
   void refill(time_point now);
@@ -77,11 +84,14 @@ class quota_rule {
   /// unknown.
   std::optional<raft::log_index> inherited_;
   std::deque<flight> flights_;
-  std::uint64_t round_bytes_ = 0;      ///< not yet in `flights_`
-  std::uint64_t in_flight_bytes_ = 0;  ///< of both
-  std::uint64_t grown_bytes_ = 0;      ///< when a flight last ended
+  flight round_;                    ///< not yet in `flights_`
+  flight in_flight_;                ///< the sum of both
+  std::uint64_t commands_max_ = 1;  ///< in flight
+  std::uint64_t grown_bytes_ = 0;   ///< when a flight last ended
   /// By how much a byte of a command has recently grown the state; at least 1.
-  std::optional<double> growth_per_byte_;
+  double growth_per_byte_ = 1;
+  std::uint64_t least_full_bytes_ = UINT64_MAX;  ///< since the group has reached its size
+  time_point excused_at_{};
 
   std::map<std::uint64_t, std::uint64_t> gaps_;  ///< by session: its last rejected sequence
 };

@@ -197,8 +197,9 @@ TEST_CASE("backup: format 3 marks worker apps, and lists those with one shard to
   CHECK(read(backup_writer().begin(marked)).find("invalid header") != std::string::npos);
 }
 
-TEST_CASE("backup: format 5 has the ID of each group, and format 4 leaves it out") {
-  const backup_group copy{"t:a", raft::log_index{7}, raft::term{2}, raft::group_id{0x109}, true};
+TEST_CASE("backup: format 5 has the ID and quota of each group, and format 4 neither") {
+  const backup_group copy{"t:a", raft::log_index{7},   raft::term{2}, raft::group_id{0x109},
+                          true,  {quota::unlimited, 5}};
   for (const bool has_ids : {false, true}) {
     const backup_head of_kind{0, "c", "1", {"t:a"}, {}, {{"t", 0, 1}}, 8, has_ids};
     backup_writer writer;
@@ -207,7 +208,7 @@ TEST_CASE("backup: format 5 has the ID of each group, and format 4 leaves it out
     CHECK(hex(begin.substr(8, 4)) == (has_ids ? "00000005" : "00000004"));
     CHECK(hex(group.substr(5, group.size() - 13)) ==
           std::string("00000003743a6100000000000000070000000000000002") +
-              (has_ids ? "000000000000010901" : ""));
+              (has_ids ? "000000000000010901ffffffffffffffff0000000000000005" : ""));
     backup_reader reader(bytes_of(begin + group));
     CHECK(reader.begin().value() == of_kind);
     const auto expected = has_ids ? copy : backup_group{copy.name, copy.index, copy.term};

@@ -37,7 +37,7 @@ TEST_CASE("format: a catalog request, byte for byte (on the wire: do not change)
   CHECK(bytes == std::string("\x94\x02\xc4\x01t\xc4\x03t:a\x02"));
   CHECK(decode_catalog_request(bytes).value() == request);
   CHECK_FALSE(decode_catalog_request(bytes.substr(0, bytes.size() - 1)));
-  CHECK_FALSE(decode_catalog_request("\x94\x06\xc4\x01t\xc4\x03t:a\x02"));
+  CHECK_FALSE(decode_catalog_request("\x94\x07\xc4\x01t\xc4\x03t:a\x02"));
   const catalog_request place{catalog_action::place, "t", "", 0, {5, {"z"}, true}};
   const std::string placed("\x94\x04\xc4\x01t\xc4\0\0\x93\x05\x91\xa1z\xc3", 14);
   CHECK(encode_catalog_request(place) == placed);
@@ -46,6 +46,11 @@ TEST_CASE("format: a catalog request, byte for byte (on the wire: do not change)
   const std::string created("\x94\x05\xc4\x03t:u\xc4\0\0\xc4\x01k", 13);
   CHECK(encode_catalog_request(fresh) == created);
   CHECK(decode_catalog_request(created).value() == fresh);
+  const catalog_request limit{
+      .action = catalog_action::set_quota, .name = "t", .limits = {.write_rate_max = 9}};
+  const std::string limited("\x94\x06\xc4\x01t\xc4\0\0\x92\x90\x91\x09", 12);
+  CHECK(encode_catalog_request(limit) == limited);
+  CHECK(decode_catalog_request(limited).value() == limit);
 }
 
 TEST_CASE("a list names the first groups of each kind, and counts the others") {
@@ -75,11 +80,16 @@ TEST_CASE("only a backup with a kind has format 4 or 5, and only it may have suc
   head.apps.front().has_zones = true;
   CHECK(read(head).value() == head);
   head.apps.front().layout = {5, {"a", "bc"}, true};
+  head.apps.front().limits.size_max = 7;
   head.has_ids = true;
   const auto bytes = backup_writer().begin(head);
   CHECK(bytes.at(11) == 5);
-  // The kind's flags, its layout and the level, before the checksum.
-  const std::string end("\2\0\0\0\5\1\0\0\0\2\0\0\0\1a\0\0\0\2bc\0\0\0\6", 25);
+  // The kind's flags, its layout, its quota and the level, before the checksum.
+  const std::string end(
+      "\2\0\0\0\5\1\0\0\0\2\0\0\0\1a\0\0\0\2bc"
+      "\0\0\0\0\0\0\0\7\0\0\0\0\0\0\0\0"
+      "\0\0\0\6",
+      41);
   CHECK(bytes.substr(bytes.size() - 8 - end.size(), end.size()) == end);
   CHECK(read(head).value() == head);
   head.apps.front().layout.zones.resize(layout_zones_max + 1);

@@ -153,6 +153,8 @@ TEST_CASE_METHOD(secured_server, "a native user may change only permitted groups
   CHECK(allowed(catalog, {action::list, "tenant"}) == "nacos;bob;");
   permit("writer", "@group:tenant:*", "w");
   CHECK(allowed(catalog, {action::place, "tenant"}) == "nacos;");
+  CHECK(allowed(catalog, {action::set_quota, "tenant"}) == "nacos;");
+  CHECK(allowed(catalog, {action::set_quota, "tenant:eu-1"}) == "nacos;");
   CHECK(allowed("tenant:eu-1", {}) == "nacos;");
   CHECK(allowed("tenant:shards", {}) == "nacos;");
 }

@@ -35,6 +35,8 @@ TABLES = {
 }
 # A healthy single node has no series that shows these labels.
 UNSEEN_LABELS = {"troupe_group_problem": ["group", "kind"], "troupe_placement_moves": ["reason"],
+                 **{f"troupe_group_quota_{figure}_bytes": ["group"] for figure in
+                    ("size", "size_max", "write_rate", "write_rate_max")},
                  "troupe_app_runs": ["app", "phase", "version"],
                  "troupe_app_runs_ended_total": ["app", "type", "phase"],
                  **{f"troupe_kind_{figure}": ["kind"] for figure in

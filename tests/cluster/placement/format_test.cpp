@@ -56,7 +56,8 @@ TEST_CASE("each directory command has fixed bytes, and no prefix of them decodes
       {place_kind{"s", {5, {"z"}, true}}, "960519a1730591a17ac3"},
       {take_over{{{group_9, raft::make_configuration(ids({1}), ids({2}))}}},
        "93051a810995910191029090c2"},
-      {assign_roles{group_9, {{node_3, member_role::joining}}, true}, "96051b09810302c3c2"}};
+      {assign_roles{group_9, {{node_3, member_role::joining}}, true}, "96051b09810302c3c2"},
+      {set_quota{"s", group_9, {.size_max = 7}}, "96051ca17309910790"}};
   REQUIRE(samples.size() == std::variant_size_v<command>);
   for (const auto& [asked, expected] : samples) {
     CAPTURE(expected);
@@ -108,6 +109,15 @@ TEST_CASE("the directory's rows have fixed bytes") {
   given(create_app{"k", 1, {}});
   given(place_kind{"k", {5, {"z"}, true}});
   CHECK(rows.at("7a6b") == "930591a17ac3");
+  given(set_quota{"k", {}, {.size_max = 7}});
+  CHECK(rows.at("756b") == "92910790");
+  given(set_paused{false});
+  given(register_node{node_3, {7, "z", 1, {{"k", {1, 1}}}, {{"k", 0}}}});
+  given(create_group{"k:a", {group_id{30}, ids({3})}});
+  given(set_quota{"k", group_id{30}, {.write_rate_max = quota::unlimited}});
+  CHECK(rows.at("71000000000000001e") == "929091cfffffffffffffffff");
+  given(remove_group{group_id{30}});
+  CHECK(rows.at("71000000000000001e").empty());
   CHECK(hex_of(encode_clock({entry_4, 5})) == "93020405");
 }
 

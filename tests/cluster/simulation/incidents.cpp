@@ -6,6 +6,7 @@
 #include "codec/group_name.hpp"
 #include "node/node_membership.hpp"
 #include "tests/cluster/simulation/advice.hpp"
+#include "tests/cluster/simulation/quotas.hpp"
 #include "tests/cluster/simulation/tenants.hpp"
 #include "tests/cluster/simulation/workers.hpp"
 
@@ -490,6 +491,13 @@ void replaced_disk(cluster& c) {
   await_voters(c);
 }
 
+/// A tenant floods its group up to its quota, while nodes fail.
+void limited_tenant(cluster& c) {
+  const auto group = new_tenant(c);
+  create_tenant(c, group, c.members);
+  flood_limited_tenant(c, group, [&c] { disturb(c, {}); });
+}
+
 constexpr auto all_incidents = std::to_array<incident>({
     {"crashes", crashes},
     {"partition", partition},
@@ -512,6 +520,7 @@ constexpr auto all_incidents = std::to_array<incident>({
     {"churning_tenants", churning_tenants, false, fleet_need::any, true},
     {"rolled_back_node", rolled_back_node, false, fleet_need::any, true, true},
     {"leased_tenant", leased_tenant, false, fleet_need::any, true, false, true},
+    {"limited_tenant", limited_tenant, false, fleet_need::any, true},
     {"changing_members", changing_members, false, fleet_need::any, true, true},
     {"pinned_members", pinned_members, false, fleet_need::any, true, true},
     {"replaced_disk", replaced_disk, false, fleet_need::any, true, true},
