@@ -59,6 +59,7 @@ constexpr input_rule input_rules[] = {
     {"POST", "import/config", "*", body_form::fields},
     {"DELETE", "import/config", "*", body_form::fields},
     {"POST", "groups/*/command", {}, body_form::bytes},
+    {"POST", "groups/*/query", {}, body_form::bytes},
     {"PUT", "restore/backup", {}, body_form::bytes, " offset "},
     {"POST", "erasure", {}, body_form::fields, " phase wait_ms "},
     {"POST", "kv/forget-events", {}, body_form::fields, " before "},

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "http/wire/error_answer.hpp"
+#include "http/wire/request_subject.hpp"
 #include "http/wire/text_forms.hpp"
 
 namespace troupe::http {
@@ -96,7 +97,7 @@ constexpr guarantee header_guarantees[] = {
 };
 
 unsigned route_of(const request& r) {
-  const bool is_read = r.method == "GET" || r.method == "HEAD";
+  const bool is_read = changes_nothing(r);
   if (r.path.starts_with("/kv/v1/")) {
     if (is_read) return key_read;
     return r.method == "PUT" ? key_put : key_delete;

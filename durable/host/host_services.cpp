@@ -28,12 +28,12 @@ void host_services::query(const std::string& group, raft::bytes request,
   }
 }
 
-groups::wait_ptr host_services::begin_wait(const std::string& account, const std::string& group,
+groups::wait_ptr host_services::begin_wait(const std::string& account, const std::string& app,
                                            const poll_query& poll, completion done) const {
   auto reply = without_update(poll);
   // The key is in the request, in the poll and in the index of polls.
   return waits->add({.account = account,
-                     .group = group,
+                     .group = app,
                      .bytes = 3 * poll.actor.key.size(),
                      .if_ended = reply ? std::optional(*std::move(reply)) : std::nullopt},
                     std::move(done));

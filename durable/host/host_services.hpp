@@ -32,9 +32,9 @@ struct host_services {
                completion done) const;
   void query(const std::string& group, raft::bytes request, const query_options& options,
              completion done, groups::wait_ptr wait = nullptr) const;
-  /// Enters a poll of `group` in the node's wait_table. If it is ended early, it completes without
-  /// an update. Null if it is rejected; `done` then has the error.
-  [[nodiscard]] groups::wait_ptr begin_wait(const std::string& account, const std::string& group,
+  /// Enters a poll of an app or store in the node's wait_table. If it is ended early, it completes
+  /// without an update. Null if it is rejected; `done` then has the error.
+  [[nodiscard]] groups::wait_ptr begin_wait(const std::string& account, const std::string& app,
                                             const poll_query& poll, completion done) const;
   /// Null once the node is gone; `done` then has the error.
   [[nodiscard]] std::shared_ptr<groups::local_backend> backend_for(const completion& done) const;

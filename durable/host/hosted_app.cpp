@@ -434,7 +434,7 @@ std::function<void()> app_on_node::poll(const std::string& account, const poll_q
     this->query(shard, query, options, std::move(done));
     return {};
   }
-  const auto wait = node_.begin_wait(account, groups_.at(shard), query, std::move(done));
+  const auto wait = node_.begin_wait(account, app_->name, query, std::move(done));
   if (!wait) return {};
   send_to_owner(shard, &query.actor, options, across_resharding(wait->finisher()),
                 [this, wait, bytes = raft::bytes(encode(shard_query{query}))](
@@ -491,7 +491,7 @@ std::string app_on_node::problem() const {
 app_report app_on_node::report() const {
   app_report r{.problem = problem(),
                .running_effects = shared_.effects->running()};
-  for (const auto& group : groups_) r.waiting_polls += node_.waits->count_of(group);
+  r.waiting_polls = node_.waits->count_of(app_->name);
   for (const auto& shard : local_shards()) r.shards.push_back(shard->report());
   const auto overdue = local_effects({}).overdue;
   assign_overdue(r.shards, overdue);

@@ -106,9 +106,12 @@ void routed_request::finish(result outcome) noexcept {
 }
 
 bool routed_request::begin_wait(const std::string* account, std::uint64_t connection) {
+  // Only shards have waits without `after`, and all those of an app are one tenant.
+  auto tenant =
+      request.group.substr(0, request.after ? std::string::npos : request.group.find(':'));
   auto node = std::exchange(node_, nullptr);  // `done_` belongs to the wait from here on
   wait = node->waits->add({.account = account != nullptr ? *account : std::string(),
-                           .group = request.group,
+                           .group = std::move(tenant),
                            .bytes = request.data.size(),
                            .connection = connection,
                            .id = request.id},

@@ -125,6 +125,13 @@ struct wait_table::state {
   error admit(open_wait& wait, ended_waits& ended) {
     if (is_draining) return waits_are_drained();
     const auto& asked = wait.asked_;
+    if (weight_of(asked) > limit.bytes_max) {
+      return {error_code::too_large,
+              "a query that waits has " + std::to_string(asked.bytes) +
+                  " bytes, but all waits of this node may have only " +
+                  std::to_string(limit.bytes_max),
+              {}};
+    }
     const auto node_is_full = [this] {
       return wait_limit_reached(std::to_string(limit.bytes_max) + " bytes for a node's waits");
     };

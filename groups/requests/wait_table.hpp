@@ -33,7 +33,7 @@ using wait_ptr = std::shared_ptr<open_wait>;
 
 struct wait_request {
   std::string account{};  ///< empty without authentication, for this program and for other nodes
-  std::string group{};
+  std::string group{};    ///< for a shard, its app
   std::size_t bytes = 0;         ///< of the query
   std::uint64_t connection = 0;  ///< the native connection that it came on; 0: none
   std::uint64_t id = 0;          ///< of the request on that connection

@@ -19,9 +19,10 @@ bool takes_administration_json(std::string_view path) {
     return path.find("/core/") != std::string_view::npos ||
            path.find("/ops/") != std::string_view::npos;
   }
-  // Text commands and backups are not JSON, and have their own limits.
-  const bool is_command = path.starts_with("/admin/v1/groups/") && path.ends_with("/command");
-  return path.starts_with("/admin/v1/") && !is_command && path != "/admin/v1/restore/backup";
+  // Text commands, queries and backups are not JSON, and have their own limits.
+  const bool is_text = path.starts_with("/admin/v1/groups/") &&
+                       (path.ends_with("/command") || path.ends_with("/query"));
+  return path.starts_with("/admin/v1/") && !is_text && path != "/admin/v1/restore/backup";
 }
 
 /// Each value inside an array or object follows one of these characters. Checks no syntax.

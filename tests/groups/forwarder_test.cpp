@@ -713,6 +713,15 @@ TEST_CASE("requests to shards on other nodes are limited, and free their places"
   }
 }
 
+TEST_CASE("a group that has all the node's places leaves another group one") {
+  shard_rig r;
+  for (int i = 0; i < 20; ++i) r.propose();
+  CHECK(std::exchange(*r.heard, {}) == answers(4, "overloaded"));
+  r.backend->propose("new:0", raft::bytes("a"), {1s, {}}, r.hear());
+  r.t.run();
+  CHECK(r.heard->empty());
+}
+
 TEST_CASE("a paused request goes to the local replica once that serves the shard") {
   shard_rig r;
   r.backend->query("app:0", raft::bytes("q"), {1s, consistency::local}, r.hear());

@@ -205,4 +205,28 @@ TEST_CASE("a request that the replica has failed goes on only with no_leader, fr
   }
 }
 
+TEST_CASE("a wait searches for a leader for four election timeouts, each time that it loses one") {
+  using namespace std::chrono_literals;
+  leader_search search;
+  leader_search::time_point now;
+  const auto is_over_after = [&](std::chrono::milliseconds time, const request_facts& request) {
+    return search.is_over(request, now += time, 1s);
+  };
+  const request_facts here{.type = query, .stage = declined};
+  for (int loss = 0; loss < 2; ++loss) {
+    CHECK_FALSE(is_over_after(1min, here));
+    for (int pause = 1; pause < 20; ++pause) CHECK_FALSE(is_over_after(200ms, here));
+  }
+  SECTION("on this node") {
+    CHECK(is_over_after(200ms, here));
+  }
+  SECTION("another node's search counts") {
+    CHECK(is_over_after(4s, {.type = query, .stage = failed, .failure = error_code::no_leader}));
+  }
+  SECTION("another node's wait does not") {
+    CHECK_FALSE(is_over_after(
+        1min, {.type = query, .stage = failed, .failure = error_code::read_timed_out}));
+  }
+}
+
 }  // namespace route_rules_test

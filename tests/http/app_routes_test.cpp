@@ -79,7 +79,7 @@ class scripted_app final : public durable::hosted_app {
     if (answer_query) return done(answer_query(shard, query));
     done(troupe::response{raft::bytes(encode_reply(dead_letters)), {}, {}});
   }
-  std::function<void()> poll(const durable::poll_query&, const query_options&,
+  std::function<void()> poll(const std::string&, const durable::poll_query&, const query_options&,
                              completion done) override {
     done(troupe::response{raft::bytes(encode_reply(polled)), {}, {}});
     return {};

@@ -1,4 +1,5 @@
 // Queries that wait until the state has passed an index.
+#include "node/node_internals.hpp"
 #include "tests/node/tenant_cluster.hpp"
 #include "troupe/client.hpp"
 
@@ -23,6 +24,18 @@ response await_sum(const group& read, const std::string& sum, result first) {
   return *first;
 }
 
+constexpr raft::log_index never{1'000'000'000};
+
+std::size_t waits_at(node& n, const std::string& group) {
+  return n.inside().backend->waits()->count_of(group);
+}
+
+std::size_t waits_in(cluster& c, const std::string& group) {
+  std::size_t count = 0;
+  for (auto& [id, n] : c.nodes()) count += waits_at(*n, group);
+  return count;
+}
+
 std::unique_ptr<client> client_of(const cluster& c) {
   client_options options;
   for (const auto& [id, address] : c.members()) options.endpoints.push_back(address);
@@ -43,7 +56,9 @@ TEST_CASE("a query waits for a command on a replica, on another node and through
   std::vector<std::future<result>> waiting;
   for (const auto& each : handles) {
     const raft::log_index far{seen.value() + 1'000};
-    CHECK(each.query("", {1s, level, far}).get().error().code == error_code::read_timed_out);
+    const auto why = each.query("", {1s, level, far}).get().error();
+    CHECK(why.code == error_code::read_timed_out);
+    CHECK(why.reason == error_reason::unchanged);
     CHECK(each.query("", {patience, level}).get().value().index.is_none());
     waiting.push_back(each.query("", after(seen, level)));
   }
@@ -86,7 +101,7 @@ TEST_CASE("a waiting query outlasts its leader, and ends when its group is remov
   CHECK(local_wait.get().error().code == error_code::unknown_group);
 }
 
-TEST_CASE("10,000 waiting queries let their group quiesce and write, and one more is rejected") {
+TEST_CASE("10,000 waiting queries let their group quiesce, and one write answers them all") {
   const auto level = GENERATE(consistency::linearizable, consistency::local);
   cluster c(3, {"counter"}, [](node_options& o) {
     keep_leaders(o);
@@ -98,9 +113,6 @@ TEST_CASE("10,000 waiting queries let their group quiesce and write, and one mor
   std::vector<std::future<result>> waiting(10'000);
   for (auto& each : waiting) each = handle.query("", after(far, level));
 
-  const auto why = handle.query("", after(far, level)).get().error();
-  CHECK(why.code == error_code::overloaded);
-  CHECK_THAT(why.message, Catch::Contains("10,000 queries"));
   CHECK(eventually([&] { return cluster::group_of(leader).core.quiesced; }));
   CHECK(handle.query("").get());
 
@@ -108,6 +120,73 @@ TEST_CASE("10,000 waiting queries let their group quiesce and write, and one mor
   }
   CHECK(std::ranges::all_of(waiting, [&](auto& each) { return each.get().value().index > far; }));
   CHECK(handle.query("", after(far, level)).get());
+}
+
+TEST_CASE("the waits of a client end when it disconnects, and leave room for another group's") {
+  constexpr auto limit = groups::wait_table::limits{}.connection_waits_max;
+  tenant_cluster c(1);
+  c.create("tenant:leaks");
+  c.create("tenant:quiet");
+  auto remote = client_of(c);
+  const auto seen = index_of(remote->group("tenant:quiet"));
+  std::vector<std::future<result>> leaked(limit + 1);
+  for (auto& each : leaked) each = remote->group("tenant:leaks").query("", after(never));
+  CHECK(leaked.back().get().error().code == error_code::overloaded);
+  CHECK(remote->group("tenant:leaks").propose("1", {patience}).get());
+
+  auto waiting = remote->group("tenant:quiet").query("", after(seen));
+  c.add("tenant:quiet", "1");
+  CHECK(waiting.get());
+  CHECK(leaked.front().get().error().code == error_code::overloaded);
+  CHECK(waits_in(c, "tenant:leaks") == limit - 1);
+  remote.reset();
+  CHECK(eventually([&] { return waits_in(c, "tenant:leaks") == 0; }));
+}
+
+TEST_CASE("a wait that is cancelled also ends on the node that it was forwarded to") {
+  tenant_cluster c(4);
+  c.place();
+  c.create("tenant:a");
+  c.add("tenant:a", "1");
+  const auto has_replica = [](node& n) { return n.inside().groups->find("tenant:a") != nullptr; };
+  std::size_t forwarded = 0;
+  for (auto& [id, n] : c.nodes()) {
+    std::promise<result> ended;
+    const auto cancel = groups::wait_for_index(
+        n->group("tenant:a"), "ann", {}, {1h, consistency::linearizable, never},
+        [&ended](result r) { ended.set_value(std::move(r)); });
+    const std::size_t places = has_replica(*n) ? 1 : 2;
+    forwarded += places - 1;
+    CHECK(eventually([&] { return waits_in(c, "tenant:a") == places; }));
+    const auto began = std::chrono::steady_clock::now();
+    cancel();
+    CHECK(ended.get_future().get().error().reason == error_reason::unchanged);
+    CHECK(eventually([&] { return waits_in(c, "tenant:a") == 0; }));
+    CHECK(std::chrono::steady_clock::now() - began < 50s);  // a node holds another's for 60 s
+  }
+  CHECK(forwarded == 1);
+}
+
+TEST_CASE("a wait ends long before its timeout when its node has no leader") {
+  const auto level = GENERATE(consistency::linearizable, consistency::local);
+  const bool is_on_leader = GENERATE(false, true);
+  cluster c(3, {"counter"}, [](node_options& o) {
+    keep_leaders(o);
+    o.quiesce_after = 100ms;
+  });
+  const auto leader = c.await_leader().value();
+  const auto kept = is_on_leader ? leader : c.a_follower().value();
+  const auto handle = c.at(kept).group("counter");
+  index_of(handle);
+  auto waiting = handle.query("", {1h, level, never});
+  CHECK(eventually([&] { return cluster::group_of(c.at(leader)).core.quiesced; }));
+  for (const auto& [id, address] : c.members()) {
+    if (id != kept) c.stop(id);
+  }
+  REQUIRE(waiting.wait_for(patience) == std::future_status::ready);
+  CHECK(waiting.get().error().code == error_code::no_leader);
+  // A state that has passed the index needs no leader.
+  CHECK(handle.query("", after({}, consistency::local)).get());
 }
 
 TEST_CASE("a node that finishes its requests ends the queries that wait") {

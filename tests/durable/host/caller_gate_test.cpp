@@ -6,8 +6,6 @@
 #include <random>
 #include <vector>
 
-#include "durable/host/waiting_polls.hpp"
-
 namespace caller_gate_test {
 
 using namespace troupe;
@@ -44,33 +42,6 @@ TEST_CASE("callers that keep trying end up with equal shares, and a lone one wit
   for (const auto* const caller : {"ann", "bo", "cy"}) CHECK(shares.held_by(caller) >= 90);
   run({"bo"});
   CHECK(shares.held_by("bo") == places);
-}
-
-TEST_CASE("at the limit on watches, those of the caller with the most make room") {
-  const auto gate = std::make_shared<caller_gate>();
-  const auto polls = std::make_shared<waiting_polls>(
-      std::make_shared<poll_places>(6),
-      [](const raft::bytes&, const query_options&, const completion& done) {
-        done(response{raft::bytes(encode_reply(poll_reply{})), {}, {}});
-      },
-      [] {});
-  std::string ended;
-  int count = 0;
-  const auto watch = [&](const std::string& caller) {
-    const auto send = [&](completion done) {
-      return polls->add({.actor = {"t", std::to_string(++count)}, .wait_ms = 5'000}, 100'000, 1,
-                        std::move(done));
-    };
-    const auto note = [&ended, caller](const result& r) { ended += caller + (r ? " " : "! "); };
-    return gate->watch(caller, send, note) != nullptr;
-  };
-  for (const auto* const caller : {"cy", "ann", "ann", "ann", "ann", "ann"}) REQUIRE(watch(caller));
-  CHECK_FALSE(watch("ann"));
-  CHECK(watch("bo"));
-  CHECK(ended == "ann! ann ann bo! ");
-  CHECK(watch("bo"));
-  CHECK(polls->size() == 5);
-  polls->release();
 }
 
 TEST_CASE("the largest caller gives way at any limit, except that of one actor") {

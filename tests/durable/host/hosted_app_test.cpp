@@ -356,7 +356,7 @@ TEST_CASE("a leader stamps no command and serves no worker below the oldest live
   const auto defined = std::make_shared<durable::app_definition>();
   defined->name = "theatre";
   defined->has_workers = true;
-  durable::shared_capacity shared(services);
+  durable::shared_capacity shared;
   shared.workers = std::make_shared<durable::worker_host>("theatre", 1, services);
   const auto replica = std::make_shared<durable::app_replica>(
       defined, 0, services, shared, [](auto& /*stopped*/) {}, nullptr);
@@ -394,7 +394,7 @@ TEST_CASE("a leader runs no driver until it has applied the oldest live level") 
   };
   app_cluster c(1);
   const auto services = durable::host_services::of(c.at(1));
-  const durable::shared_capacity shared(services);
+  const durable::shared_capacity shared;
   const auto gate =
       std::make_shared<watched_gate>(*tallies().definition(), "tallies", services, shared);
   gate->configured(only_node_1());

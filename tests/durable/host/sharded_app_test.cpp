@@ -199,8 +199,8 @@ TEST_CASE("a watch and a waiting poll continue while their shard leaves the node
   const auto end = *durable::parse_cursor(value_of(watched.read(count{}, patient)).at.text);
   const auto app = durable::find_app(c.at(4), "purses");
   std::promise<result> polled;
-  app->poll({.actor = {"purse", watched.key()}, .after = end, .wait_ms = 60'000}, {2 * patience},
-            [&polled](result r) { polled.set_value(std::move(r)); });
+  app->poll({}, {.actor = {"purse", watched.key()}, .after = end, .wait_ms = 60'000},
+            {2 * patience}, [&polled](result r) { polled.set_value(std::move(r)); });
   CHECK(app->report().waiting_polls == 1);
   app->release_polls();
   CHECK(

@@ -2,6 +2,7 @@
 
 #include <catch2/catch.hpp>
 #include <deque>
+#include <utility>
 #include <vector>
 
 namespace waiting_polls_test {
@@ -32,9 +33,7 @@ struct rig {
   std::vector<result> completed;
   consistency last_level = consistency::linearizable;
   int wakes = 0;
-  std::shared_ptr<actors::memory_budget> memory = std::make_shared<actors::memory_budget>(10'000);
   std::shared_ptr<waiting_polls> polls = std::make_shared<waiting_polls>(
-      std::make_shared<poll_places>(2, memory),
       [this](const raft::bytes& request, const query_options& options, completion done) {
         last_level = options.consistency;
         queries.emplace_back(std::get<poll_query>(*decode_query(request.view())), std::move(done));
@@ -42,18 +41,26 @@ struct rig {
       [this] { ++wakes; });
 };
 
-TEST_CASE("a poll holds client memory while it waits, and is rejected without it") {
+TEST_CASE("after the loss of the leader, one query that finds none ends the polls in the queue") {
+  constexpr auto count = waiting_polls::queries_max + 10;
   rig r;
-  const auto cancel = r.add("a");
+  for (std::size_t i = 0; i < count; ++i) {
+    r.add(std::to_string(i));
+    r.reply();
+  }
+  r.polls->repeat_all();
+  r.polls->run(2);
+  REQUIRE(r.queries.size() == waiting_polls::queries_max);
   r.reply();
-  CHECK(r.memory->used_bytes() == poll_places::poll_bytes + 2);
-  actors::memory_claim others(r.memory.get());
-  others.hold(7'000);
-  r.add("b");
-  REQUIRE(r.completed.size() == 1);
-  CHECK(r.completed[0].error().code == error_code::overloaded);
-  cancel();
-  CHECK(r.memory->used_bytes() == 7'000);
+  CHECK(r.completed.empty());
+
+  for (const auto& [query, done] : std::exchange(r.queries, {})) {
+    done(raft::unexpected(error{error_code::no_leader, {}, {}}));
+  }
+  CHECK(r.completed.size() == count - 1);
+  for (const auto& outcome : r.completed) CHECK(outcome.error().code == error_code::no_leader);
+  CHECK(r.polls->size() == 1);
+  CHECK(r.polls->run(3) == 5'001);
 }
 
 TEST_CASE("a poll repeats its query from the last cursor when its own actor changes") {
@@ -135,7 +142,6 @@ TEST_CASE("a changed key wakes the polls of that key and of its prefixes") {
                                            {"prefix", "abc"}, {"prefix", "abcd"}};
   std::vector<actor_address> asked;
   const auto polls = std::make_shared<waiting_polls>(
-      std::make_shared<poll_places>(watched.size()),
       [&](const raft::bytes& request, const query_options&, const completion& done) {
         asked.push_back(std::get<poll_query>(*decode_query(request.view())).actor);
         done(response{raft::bytes(encode_reply(poll_reply{})), {}, {}});
@@ -192,18 +198,16 @@ TEST_CASE("a poll ends with a last query, before its timeout and within the long
   CHECK(r.completed.size() == 1);
 }
 
-TEST_CASE("polls beyond the limit are overloaded, and a release completes the others") {
+TEST_CASE("a release completes the polls that wait, and fails those in flight") {
   rig r;
-  for (const auto* key : {"waits", "in flight", "too many"}) r.add(key);
-  REQUIRE(r.completed.size() == 1);
-  CHECK(r.completed[0].error().code == error_code::overloaded);
+  for (const auto* key : {"waits", "in flight"}) r.add(key);
   r.reply();
   r.polls->release();
-  REQUIRE(r.completed.size() == 2);
-  CHECK(decode_reply<poll_reply>(r.completed[1]->data.view())->cursor == event_cursor{1, 2, 3});
+  REQUIRE(r.completed.size() == 1);
+  CHECK(decode_reply<poll_reply>(r.completed[0]->data.view())->cursor == event_cursor{1, 2, 3});
   r.reply();
-  REQUIRE(r.completed.size() == 3);
-  CHECK(r.completed[2].error().code == error_code::shutting_down);
+  REQUIRE(r.completed.size() == 2);
+  CHECK(r.completed[1].error().code == error_code::shutting_down);
   CHECK(r.polls->size() == 0);
 }
 
@@ -211,7 +215,6 @@ TEST_CASE("polls beyond the queries in flight wait in order, and end without an 
   constexpr auto in_flight = waiting_polls::queries_max;
   rig r;
   r.polls = std::make_shared<waiting_polls>(
-      std::make_shared<poll_places>(in_flight + 3),
       [&r](const raft::bytes& request, const query_options&, completion done) {
         r.queries.emplace_back(std::get<poll_query>(*decode_query(request.view())),
                                std::move(done));

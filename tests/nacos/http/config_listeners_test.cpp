@@ -211,6 +211,17 @@ TEST_CASE("the configurations waited for are limited in all", "[config][listener
   CHECK(w.ends == ends{"two refused"});
 }
 
+TEST_CASE("at either limit, the oldest poll of the largest client is refused",
+          "[config][listeners]") {
+  waiting w(GENERATE(config_listener_limits{3, 1'000}, config_listener_limits{100, 3}));
+  for (const auto* data_id : {"a", "b", "c"}) w.hang("large", line(data_id, ""));
+  w.hang("small", line("a", ""));
+  w.listeners.expire(w.now + 3s);
+  CHECK(w.ends == ends{"large refused"});
+  CHECK(w.listeners.listeners(config_key({"", "g", "a"})) == ends{"small"});
+  CHECK(w.listeners.size() == 3);
+}
+
 TEST_CASE("it can be seen who waits for what", "[config][listeners]") {
   waiting w;
   w.hang("127.0.0.1", line("a", ""));
