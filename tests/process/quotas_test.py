@@ -69,7 +69,8 @@ class SettingsTest(QuotasCase):
                                      (f"{GROUPS}tenant:other/quota", {"size_max": 1}, 404)):
             answer = request(cluster.nodes[0], "POST", target, json.dumps(body))
             self.assertEqual(answer.status, status, (target, body))
-        self.assertEqual(cluster.nodes[0].get_json(KIND), {"size_max": None, "write_rate_max": None})
+        self.assertEqual(cluster.nodes[0].get_json(KIND),
+                         {"size_max": None, "write_rate_max": None})
 
     def test_a_cluster_that_can_roll_back_has_no_quotas(self):
         cluster = self.start(1, HELD)
