@@ -64,8 +64,8 @@ class GrpcConnectionsTest(unittest.TestCase):
         for _ in range(212):
             self.assertEqual(self.link_to(node).ask("ServiceListRequest", {})[1]["resultCode"], 200)
         # Behind one address, another namespace is another tenant.
-        extra = self.link_to(node)
-        self.assertIn("limit of gRPC connections", extra.ask("ServiceListRequest", {})[1]["message"])
+        extra = self.link_to(node).ask("ServiceListRequest", {})
+        self.assertIn("limit of gRPC connections", extra[1]["message"])
         other = self.link_to(node).ask("ServiceListRequest", {"namespace": "other"})
         self.assertEqual(other[1]["resultCode"], 200)
         self.assertTrue(node.is_ready())

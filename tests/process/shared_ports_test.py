@@ -20,7 +20,8 @@ UNREACHABLE = 6  # an error code on which a client tries its other nodes
 
 
 def head(method, target, *headers):
-    return "\r\n".join([f"{method} {target} HTTP/1.1", "Host: 127.0.0.1", *headers, "", ""]).encode()
+    lines = [f"{method} {target} HTTP/1.1", "Host: 127.0.0.1", *headers, "", ""]
+    return "\r\n".join(lines).encode()
 
 
 class SharedPortsTest(KindsCase):
@@ -67,7 +68,7 @@ class SharedPortsTest(KindsCase):
                 self.flood(stack, data)
                 self.assert_new_clients_are_served()
                 self.assert_served(kept)
-        self.assertIn(f"the limit of {SLOTS} HTTP connections is reached", self.node.log.read_text())
+        self.assertIn(f"limit of {SLOTS} HTTP connections is reached", self.node.log.read_text())
 
     def test_an_account_that_uses_many_groups_counts_as_one_tenant(self):
         self.start_node(AUTH)
