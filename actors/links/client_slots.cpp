@@ -114,7 +114,11 @@ bool client_slot::take() {
   if (stage_ != stage::newcomer) return true;
   std::unique_lock lock(port_->mutex_);
   if (stage_ != stage::newcomer) return true;
-  if (port_->settled_.total() < port_->limits_.slots_max) {
+  // While connections that gave way are still open, the largest tenant cannot have their slots
+  // back. Otherwise each short connection of another tenant would add one to them.
+  const auto slots_max = port_->limits_.slots_max;
+  if (port_->open_ - port_->newcomers_.total() < slots_max ||
+      (port_->settled_.total() < slots_max && port_->settled_.gives_way_to(tenant(), 1))) {
     move_to(stage::settled);
     return true;
   }

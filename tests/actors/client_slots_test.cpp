@@ -128,6 +128,18 @@ TEST_CASE("writes that hang let some others in, and never stop the port from acc
   for (int i = 0; i < 100; ++i) p.accept();
 }
 
+TEST_CASE("a tenant whose writes hang cannot take back the slot that another uses now and then") {
+  port p(100);
+  p.fill(100, group("noisy"), writing);
+  for (int i = 0; i < 100; ++i) {
+    const auto* const quiet = p.connect(group("quiet"));
+    REQUIRE(quiet != nullptr);
+    quiet->slot->close();
+    CHECK(p.connect(group("noisy"), writing) == nullptr);
+  }
+  CHECK(p.told_of(group("noisy")) == 1);
+}
+
 TEST_CASE("an account with many groups is one tenant, and so is each group of one account") {
   port p(10);
   p.fill(3, group("quiet", "ann"), attached);
