@@ -318,9 +318,9 @@ raft::expected<http_answer, failure> cluster_client::try_each(const http_request
       answer = raft::unexpected(not_from_node(endpoints_[current_], request, *answer));
     }
     if (answer && request.is_query && answer->status == 204) {
-      answer = raft::unexpected(failure{
-          exit_unreachable, "the state has not passed index " + header_of(*answer, "Troupe-Index"),
-          true, "read_timed_out", false, "unchanged"});
+      answer = raft::unexpected(failure{exit_unreachable,
+                                        "the state has not passed the index in --after", true,
+                                        "read_timed_out"});
     }
     if (answer && succeeded(*answer)) {
       if (is_write(request)) written_at_ = clock::now();

@@ -70,6 +70,12 @@ TEST_CASE("the fields of a request are spelled within its group's name, as in 0.
     r.service = codec::service_kind::control;
     expected = on_wire(query_local, "#control", "x");
   }
+  SECTION("a cancellation") {
+    r = {1, service, "", 1, false, std::nullopt, raft::bytes("17")};
+    r.service = codec::service_kind::part;
+    r.part = codec::cancel_part;
+    expected = on_wire(query_local, "#cancel", "17");
+  }
   SECTION("a part") {
     r = {1, service, "", 1, false, std::nullopt, raft::bytes("x")};
     r.service = codec::service_kind::part;

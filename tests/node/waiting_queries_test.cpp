@@ -58,7 +58,7 @@ TEST_CASE("a query waits for a command on a replica, on another node and through
     const raft::log_index far{seen.value() + 1'000};
     const auto why = each.query("", {1s, level, far}).get().error();
     CHECK(why.code == error_code::read_timed_out);
-    CHECK(why.reason == error_reason::unchanged);
+    CHECK(why.reason == error_reason::conflict);
     CHECK(each.query("", {patience, level}).get().value().index.is_none());
     waiting.push_back(each.query("", after(seen, level)));
   }
@@ -181,7 +181,7 @@ TEST_CASE("a wait ends long before its timeout when its node has no leader") {
   auto waiting = handle.query("", {1h, level, never});
   CHECK(eventually([&] { return cluster::group_of(c.at(leader)).core.quiesced; }));
   for (const auto& [id, address] : c.members()) {
-    if (id != kept) c.stop(id);
+    if (id.value() != kept) c.stop(id);
   }
   REQUIRE(waiting.wait_for(patience) == std::future_status::ready);
   CHECK(waiting.get().error().code == error_code::no_leader);
