@@ -47,14 +47,20 @@ void add_quota_options(CLI::App& to, quota_arguments& given) {
 
 raft::expected<nlohmann::json, failure> send_quota(session& s, const std::string& target,
                                                    const quota_arguments& given) {
-  if (given.empty()) return send_for_json(s, {"GET", target + "/quota", {}, {}});
   auto body = nlohmann::json::object();
   if (!given.size_max.empty()) body["size_max"] = *parse_limit(given.size_max, unit::bytes);
   if (!given.write_rate_max.empty()) {
     body["write_rate_max"] = *parse_limit(given.write_rate_max, unit::bytes_per_second);
   }
-  return send_for_json(
-      s, {"POST", target + "/quota", body.dump(), {{"Content-Type", "application/json"}}});
+  http_request request{"GET", target + "/quota", {}, {}};
+  if (!given.empty()) {
+    request = {"POST", request.target, body.dump(), {{"Content-Type", "application/json"}}};
+  }
+  auto answer = send_for_json(s, request);
+  if (answer || answer.error().code != "not_found") return answer;
+  auto failed = answer.error();
+  failed.message += "; the node's release has no quotas, so upgrade every node first";
+  return raft::unexpected(failed);
 }
 
 std::string size_quota_text(const nlohmann::json& shown) {
