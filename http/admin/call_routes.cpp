@@ -89,17 +89,12 @@ void call_command(const exchange_ptr& call, const group& to, const text_form& fo
              answer_as_text(call, form.show_command_answer, true, is_operator));
 }
 
-/// The end of a wait without a change is no failure, and its lack of data no empty response. A
-/// state that is behind `after` may have been restored, so the client must read it again from 0.
+/// The end of a wait without a change is no failure, and its lack of data no empty response.
 completion unless_unchanged(const exchange_ptr& call, raft::log_index after, completion done) {
   return [call, after, done = std::move(done)](result r) {
-    const bool is_over = !r && r.error().code == error_code::read_timed_out;
-    const auto reason = is_over ? r.error().reason : error_reason::unspecified;
-    if (reason != error_reason::unchanged && reason != error_reason::conflict) {
-      return done(std::move(r));
-    }
-    const auto next = reason == error_reason::unchanged ? to_string(after) : "0";
-    call->respond({204, {}, {}, {{"Troupe-Index", next}, {"Cache-Control", "no-store"}}});
+    if (r || r.error().reason != error_reason::unchanged) return done(std::move(r));
+    call->respond(
+        {204, {}, {}, {{"Troupe-Index", to_string(after)}, {"Cache-Control", "no-store"}}});
   };
 }
 

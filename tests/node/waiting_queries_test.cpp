@@ -58,7 +58,7 @@ TEST_CASE("a query waits for a command on a replica, on another node and through
     const raft::log_index far{seen.value() + 1'000};
     const auto why = each.query("", {1s, level, far}).get().error();
     CHECK(why.code == error_code::read_timed_out);
-    CHECK(why.reason == error_reason::conflict);
+    CHECK(why.reason == error_reason::unchanged);
     CHECK(each.query("", {patience, level}).get().value().index.is_none());
     waiting.push_back(each.query("", after(seen, level)));
   }

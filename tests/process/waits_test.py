@@ -43,12 +43,13 @@ class WaitsTest(LeasesCase):
     def test_a_wait_without_a_change_has_no_content_and_is_no_failure(self):
         cluster, node, index = self.begin()
         failed = metric(node, "troupe_requests_total", '"failed"')
-        for after, following in (index, index), (index + 5, 0):
+        for after in index, index + 5:
             idle = request(node, "GET", f"{HOLDER}&after={after}&timeout_ms=300")
-            self.assertEqual((idle.status, idle.headers["Troupe-Index"]), (204, str(following)))
+            self.assertEqual((idle.status, idle.headers["Troupe-Index"]), (204, str(after)))
             self.assertNotIn("Content-Length", idle.headers)
-        self.assertIn("has not passed", self.ctl(cluster, "--timeout", "1.5", "group", "query",
-                                                 ACME, "holder door", "--after", str(index), code=3))
+        said = self.ctl(cluster, "--timeout", "1.5", "group", "query", ACME, "holder door",
+                        "--after", str(index), code=3)
+        self.assertIn("has not passed", said)
         self.assertEqual(metric(node, "troupe_requests_total", '"failed"'), failed)
 
     def test_a_long_query_goes_in_a_body(self):
