@@ -31,7 +31,7 @@ struct quiet_tenant {
 
 /// An open loop with these series for each tenant, whose names start with the group's:
 ///   write, read      `per_second` of each, through the native client
-///   wait             from sending such a write until a waiting query returns its value
+///   wait             from sending such a write until a waiting query returns it or a later one
 ///   new connection   `per_second` HTTP connections, each for one write and one read
 /// The series `late` shows how long after its time the load itself sent a request.
 void pace_requests(load_context& context, const std::vector<quiet_tenant>& tenants,

@@ -1,6 +1,8 @@
 #include <boost/asio/steady_timer.hpp>
 #include <charconv>
+#include <deque>
 #include <memory>
+#include <mutex>
 
 #include "bench/arrivals.hpp"
 #include "bench/tenant_loads/http_link.hpp"
@@ -25,9 +27,14 @@ class prober {
   /// The value starts with the time, from which wait() measures.
   void write() {
     if (!is_waiting_.exchange(true)) wait();
-    const auto now = tally::clock::now().time_since_epoch().count();
-    tenant_.group.propose(shared_bytes(std::format("put sent {:<{}}", now, quiet_value_bytes)), {},
-                          native_result("write"));
+    const auto now = tally::clock::now();
+    {
+      const std::scoped_lock lock(mutex_);
+      undelivered_.push_back(now);
+    }
+    const auto ticks = now.time_since_epoch().count();
+    tenant_.group.propose(shared_bytes(std::format("put sent {:<{}}", ticks, quiet_value_bytes)),
+                          {}, native_result("write"));
   }
 
   void read() {
@@ -69,6 +76,14 @@ class prober {
     };
   }
 
+  /// A late response covers several writes, and each of them has waited for it.
+  void deliver_until(tally::clock::time_point sent) {
+    const std::scoped_lock lock(mutex_);
+    for (; !undelivered_.empty() && undelivered_.front() <= sent; undelivered_.pop_front()) {
+      context_.results.succeed(series("wait"), undelivered_.front());
+    }
+  }
+
   /// After a failure, the next write starts it again.
   void wait() {
     const auto follow = [this](const result& r) {
@@ -81,10 +96,7 @@ class prober {
       const auto value = r->data.view();
       tally::clock::rep ticks = 0;
       std::from_chars(value.data(), value.data() + value.size(), ticks);
-      if (const tally::clock::time_point sent{tally::clock::duration(ticks)}; sent > seen_) {
-        context_.results.succeed(series("wait"), sent);
-        seen_ = sent;
-      }
+      deliver_until(tally::clock::time_point(tally::clock::duration(ticks)));
       index_ = r->index;
       wait();
     };
@@ -95,10 +107,11 @@ class prober {
   const quiet_tenant tenant_;
   const std::string http_write_;
   const std::string http_read_;
-  /// Only one wait() is in flight, and only it uses the next two members.
+  /// Only one wait() is in flight, and only it uses `index_`.
   std::atomic<bool> is_waiting_ = false;
   raft::log_index index_;
-  tally::clock::time_point seen_ = tally::clock::now();
+  std::mutex mutex_;
+  std::deque<tally::clock::time_point> undelivered_;
 };
 
 /// Sends the requests in turn, evenly spaced.
