@@ -32,6 +32,8 @@ enum class feature : std::uint8_t {
   exact_retries = 8,
   /// A rescue moves the log index forward, beyond every index that the lost nodes may have used.
   rescue_leaps = 8,
+  /// A node cancels a wait that it has forwarded, once that has ended.
+  cancelled_waits = 8,
 
   // ---- the cluster ------------------------------------------------------------------------------
   /// Workers can register apps in the directory.
@@ -58,6 +60,10 @@ enum class feature : std::uint8_t {
   assigned_roles = 8,
   /// A backup has the number of replicas and the zones of each kind.
   saved_layouts = 8,
+  /// A kind and its groups can have a size and a write rate that they may not exceed.
+  quotas = 8,
+  /// A node whose disk fills has the leaders stop the groups that grow most, and reports them.
+  growth_stops = 8,
 
   // ---- durable actors ---------------------------------------------------------------------------
   /// Groups can be the shards of an app or of the key-value store.

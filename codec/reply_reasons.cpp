@@ -17,6 +17,7 @@ constexpr auto known_messages = std::to_array<known_message>({
     {error_code::refused, "authorization failed", "", error_reason::access_denied},
     {error_code::refused, "the service token was revoked", "", error_reason::access_denied},
     {error_code::outcome_unknown, "the command was applied", "", error_reason::reply_lost},
+    {error_code::read_timed_out, "the state is at index ", "", error_reason::unchanged},
     {error_code::overloaded, "session: out of order", "", error_reason::out_of_order},
     {error_code::session_expired, "session ", " is not known, or no longer",
      error_reason::unknown_session},

@@ -44,6 +44,9 @@ struct processor_protocol {
   /// (state&), called by a processor_maker, makes the actor like a `timed` processor. It then gets
   /// commands with `is_expiry`, and sets apply_done::next_due if the batch `wants_next_due`.
   static constexpr auto keep_time = &groups::keep_time;
+  /// (state&, function), called by a processor_maker. The function is like
+  /// processor::frees_space(), and may outlive the actor.
+  static constexpr auto set_frees_space = &groups::set_frees_space;
 };
 
 /// A function (caf::actor_system&, const std::shared_ptr<processor_protocol::state>& data) that
@@ -106,7 +109,8 @@ class replica {
   /// Returns the actor's behavior: `handlers` for its own messages, and handlers that pass
   /// commands, queries and hooks to `served`. All of them run in this actor, so they may share data
   /// without a lock. The exception is a query for which query_may_scan() is true. It may outlive
-  /// the actor, so neither it nor that processor's destructor may use `self`.
+  /// the actor, so neither it nor that processor's destructor may use `self`. frees_space() also
+  /// runs outside the actor.
   ///
   /// The processor's options hold as they do for node::add(), and may_block() and never_blocks also
   /// describe `handlers`. Its group() is not used. Call it once.

@@ -23,7 +23,7 @@ enum class error_code : std::uint16_t {
   shutting_down = 5,   ///< the node or client is stopping
   unreachable = 6,     ///< the node that had to handle the request could not be reached
   read_timed_out = 7,  ///< a query did not complete in time
-  disk_full = 8,       ///< the leader's disk is full; it rejects writes but serves reads
+  disk_full = 8,       ///< the leader's disk or the group's quota is full; reads still work
   // The request may have been applied: retry only if it is idempotent, or use a session.
   outcome_unknown = 32,  ///< the request timed out, or the node that held it failed
   // Retrying the same request at once does not help.
@@ -79,6 +79,9 @@ enum class error_reason : std::uint8_t {
   not_empty = 17,         ///< what the command removes still has contents
   conflict = 18,          ///< the request does not fit what is stored now
   unsupported = 19,       ///< the group's processor does not have this operation
+  size_quota = 20,        ///< with disk_full: the group has reached the size of its quota
+  rate_quota = 21,        ///< with overloaded: the group writes faster than its quota allows
+  unchanged = 22,         ///< with read_timed_out: the state has not passed query_options::after
 };
 
 /// The reason as it appears in JSON, such as "app_stopped". Empty if it is unspecified or unknown.
