@@ -291,7 +291,7 @@ class session final : public connection, public std::enable_shared_from_this<ses
     read(std::clamp<std::uint64_t>(left, first_read_bytes, read_bytes_max));
   }
 
-  [[nodiscard]] bool take_slot(const exchange& call);
+  [[nodiscard]] bool take_slot(const exchange& asking);
   void give_way(actors::shortage of);
   void refuse(error_code failure);
   void refuse(response why);
@@ -550,11 +550,11 @@ class session::call final : public exchange,
   request_trace trace_;
 };
 
-bool session::take_slot(const exchange& call) {
+bool session::take_slot(const exchange& asking) {
   // It may have been rejected while it was authenticated.
   if (closed_) return false;
-  slot_->set_tenant({actors::tenant_hash(call.user()), slot_->subject});
-  if (!is_probe(call.request()) && !slot_->take()) {
+  slot_->set_tenant({actors::tenant_hash(asking.user()), slot_->subject});
+  if (!is_probe(asking.request()) && !slot_->take()) {
     keep_alive_ = false;
     return false;
   }
