@@ -76,7 +76,10 @@ std::string_view name_of(error_reason reason) {
                                                           "not_found",
                                                           "not_empty",
                                                           "conflict",
-                                                          "unsupported"});
+                                                          "unsupported",
+                                                          "size_quota",
+                                                          "rate_quota",
+                                                          "unchanged"});
   const auto index = static_cast<std::size_t>(reason);
   return index < names.size() ? names.at(index) : "";
 }
