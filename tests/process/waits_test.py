@@ -47,8 +47,8 @@ class WaitsTest(LeasesCase):
             idle = request(node, "GET", f"{HOLDER}&after={after}&timeout_ms=300")
             self.assertEqual((idle.status, idle.headers["Troupe-Index"]), (204, str(after)))
             self.assertNotIn("Content-Length", idle.headers)
-        said = self.ctl(cluster, "--timeout", "1.5", "group", "query", ACME, "holder door",
-                        "--after", str(index), code=3)
+        said = self.ctl(cluster, "group", "query", ACME, "holder door", "--after", str(index),
+                        code=3, timeout="2")
         self.assertIn("has not passed", said)
         self.assertEqual(metric(node, "troupe_requests_total", '"failed"'), failed)
 
@@ -80,21 +80,20 @@ class WaitsTest(LeasesCase):
         self.assertEqual(metric(node, "troupe_requests_total", '"failed"'), failed)
 
     def test_a_group_that_has_every_wait_gives_one_up_for_a_watch_and_for_another_group(self):
-        cluster, node, index = self.begin(flags=["--client-memory-mib-max", "16"])
+        cluster, node, index = self.begin(flags=["--client-memory-mib-max", "1"])
         self.ctl(cluster, "group", "create", "locks:quiet")
         cursor = request(node, "GET", "/kv/v1?watch=true&key=a").json()["cursor"]
-        # Eight of these fill half of the client memory exactly.
-        text = "holder" + " " * ((1 << 20) - 2048 - 10) + "door"
-        leaked = []
-        for count in range(1, 9):
-            leaked.append(http.client.HTTPConnection(node.http_address, timeout=PATIENCE_S))
-            self.addCleanup(leaked[-1].close)
-            leaked[-1].request("POST", f"{QUERY}?after={index}&timeout_ms=60000", text)
-            wait_until(lambda: wait_bytes(node) == count << 20, "the wait")
+        # Each counts as 4 KiB, and all of them as half of the client memory.
+        target = f"{QUERY}?text=holder{'+' * 2038}door&after={index}&timeout_ms=60000"
+        oldest = self.send(node, target)
+        wait_until(lambda: wait_bytes(node) == 4096, "the first wait")
+        for _ in range(127):
+            self.send(node, target)
+        wait_until(lambda: wait_bytes(node) == 128 * 4096, "the other waits")
         self.assertEqual(request(node, "GET", f"{HOLDER}&after={index}").status, 429)
 
         watch = self.send(node, f"/kv/v1?watch=true&key=a&cursor={cursor}")
-        self.assertEqual(leaked[0].getresponse().status, 429)
+        self.assertEqual(oldest.getresponse().status, 429)
         other = request(node, "GET", f"{GROUPS}locks:quiet/query?text=holder+door&after=0")
         self.assertEqual(other.status, 200)
         request(node, "PUT", "/kv/v1/a", "1")
