@@ -24,10 +24,12 @@ std::string limit_text(const nlohmann::json& shown, const std::string& use, cons
   const auto name = use + "_max";
   const auto text_of = [per](const nlohmann::json& bytes) { return bytes_text(bytes) + per; };
   auto text = shown.at(name).is_null() ? "unlimited" : text_of(shown.at(name));
-  if (shown.contains(use)) text = text_of(shown.at(use)) + " of " + text;
+  const char* const between = shown.at(name).is_null() ? ", " : " of ";
+  if (shown.contains(use)) text = text_of(shown.at(use)) + between + text;
   if (use == "size" && !shown.value("size_exact", true)) text = "at least " + text;
   if (!shown.contains("own")) return text;
-  return text + (shown.at("own").at(name) == "inherit" ? " (from its kind)" : " (its own)");
+  if (shown.at("own").at(name) != "inherit") return text + " (its own)";
+  return shown.at(name).is_null() ? text : text + " (from its kind)";
 }
 
 }  // namespace

@@ -37,7 +37,7 @@ std::string quota_text(std::uint64_t bytes) {
 }
 
 error quota_error(quota_decision made, const std::string& group, const quota& limits,
-                  std::uint64_t size) {
+                  std::uint64_t size, const quota_rule& rule) {
   if (made == quota_decision::reject_size) {
     return {error_code::disk_full,
             "group '" + group + "' has reached its size quota of " + quota_text(*limits.size_max) +
@@ -49,7 +49,8 @@ error quota_error(quota_decision made, const std::string& group, const quota& li
   if (made == quota_decision::reject_rate) {
     return {error_code::overloaded,
             "group '" + group + "' is over its write rate quota of " +
-                quota_text(*limits.write_rate_max) + " per second (write_rate_max); retry later",
+                quota_text(*limits.write_rate_max) + " per second (write_rate_max); retry in " +
+                std::to_string(rule.time_to_wait().count()) + " ms",
             {},
             error_reason::rate_quota};
   }
@@ -140,7 +141,7 @@ std::vector<propose_request> group_quota::admit(std::vector<propose_request>& pr
     }
     rejected.over_size += made == quota_decision::reject_size ? 1 : 0;
     rejected.over_rate += made == quota_decision::reject_rate ? 1 : 0;
-    next->done->fail(quota_error(made, replica_.spec.name, limits, size.bytes));
+    next->done->fail(quota_error(made, replica_.spec.name, limits, size.bytes, *rule_));
   }
   proposals.erase(proposals.begin(), next);
   if (rejected.over_size + rejected.over_rate > 0) actors::add_to_kind(replica_.spec.app, rejected);

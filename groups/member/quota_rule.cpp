@@ -137,6 +137,11 @@ void quota_rule::excuse(const command& next) {
   record(next, decision::accept);
 }
 
+std::chrono::milliseconds quota_rule::time_to_wait() const {
+  const auto seconds = -allowance_ / static_cast<double>(limits_.write_rate_max.value_or(1));
+  return std::chrono::ceil<std::chrono::milliseconds>(std::chrono::duration<double>(seconds));
+}
+
 std::uint64_t quota_rule::write_rate(time_point now) const {
   const auto passed = second_of(now) - second_;
   if (passed == 0) return bytes_last_second_;

@@ -55,6 +55,8 @@ class quota_rule {
   /// In place of record().
   void excuse(const command& next);
 
+  /// After reject_rate: until the allowance is positive again.
+  [[nodiscard]] std::chrono::milliseconds time_to_wait() const;
   /// The bytes that were accepted in the last whole second.
   [[nodiscard]] std::uint64_t write_rate(time_point now) const;
 

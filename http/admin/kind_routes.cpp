@@ -134,9 +134,9 @@ void handle_quota(const exchange_ptr& call, node& running, const std::string& na
                             ? codec::is_valid_kind(name)
                             : !codec::kind_named_by(codec::split_exact_name(name).name).empty();
   if (!is_valid) {
-    return call->respond(
-        invalid_argument(is_for_kind ? "kind: is not the name of a kind"
-                                     : "group: only a kind's group, KIND:KEY, has a quota"));
+    return call->respond(invalid_argument(
+        is_for_kind ? "kind: is not the name of a kind; for one group, use troupectl group limit"
+                    : "group: is not KIND:KEY; for a whole kind, use troupectl placement kind"));
   }
   auto change =
       call->request().method == "POST" ? read_quota(parse_json(call->request().body)) : quota{};

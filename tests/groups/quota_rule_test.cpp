@@ -69,6 +69,7 @@ TEST_CASE("a command larger than a second's allowance passes, and is paid for af
   CHECK(l.offer({10'000}) == decision::accept);
   l.now += 9s;
   CHECK(l.offer({1}) == decision::reject_rate);
+  CHECK(l.rule.time_to_wait() == 750ms);
   l.now += 1s;
   CHECK(l.offer({10'000}) == decision::accept);
 }

@@ -302,7 +302,7 @@ void add_placement_commands(CLI::App& app, command& selected) {
       ->delimiter(',');
   kind->add_flag("--one-per-zone", wanted->one_per_zone,
                  "no zone gets a second replica of a group, not even as a repair");
-  kind->add_flag("--reset", wanted->resets, "place the kind like any other again");
+  kind->add_flag("--reset", wanted->resets, "place the kind like any other again; its quota stays");
   add_quota_options(*kind, wanted->limits);
   kind->footer(
       "--replicas, --zones and --one-per-zone replace the kind's earlier placement as a whole, "
