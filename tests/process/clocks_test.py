@@ -129,7 +129,7 @@ class JumpTest(ClocksCase):
         self.assert_leases_hold(cluster)
 
     def test_restored_leases_end_after_the_clocks_were_ahead(self):
-        cluster = self.make()
+        cluster = self.make("a")
         set_offset = self.share_clock(cluster)
         cluster.start()
         self.ctl(cluster, "group", "create", ACME)
@@ -139,11 +139,13 @@ class JumpTest(ClocksCase):
         self.await_end(cluster, "door")
         set_offset(0)
         self.ctl(cluster, "restore", path, "--replace")
+        self.assertRegex(self.holder(cluster, "door"), r"^ann \d+$")
+        self.assertTrue(self.has_key(cluster, "door"))
         set_offset(2 * HOUR_S)
         self.await_end(cluster, "door")
 
     def test_a_leader_serves_no_read_under_a_lease_from_before_a_suspend(self):
-        cluster = self.make(flags=["--lease-reads", "--election-timeout-ms", "20000",
+        cluster = self.make(flags=["--lease-reads", "--election-timeout-ms", "8000",
                                    "--heartbeat-ms", "100"])
         set_offset = self.share_clock(cluster)
         cluster.start()

@@ -102,7 +102,7 @@ class RequestsTest(LeasesCase):
         self.assertEqual(request(node, "GET", f"{query}&after=x").status, 400)
         self.ctl(cluster, "group", "query", exact, "holder door", "--after=-1", code=2)
         idle = request(node, "GET", f"{query}&after={index + 100}&timeout_ms=100")
-        self.assertEqual(idle.json()["code"], "read_timed_out")
+        self.assertEqual(idle.status, 204)
 
         self.ctl(cluster, "group", "remove", exact)
         self.ctl(cluster, "group", "create", ACME)
@@ -129,6 +129,7 @@ class RequestsTest(LeasesCase):
         routes = (({"command"}, "POST", "/command", "acquire door ann 1000"),
                   ({"query"}, "GET", "/query?text=holder+door", None),
                   ({"query"}, "GET", "/query?text=holder+door&after=0", None),
+                  ({"query"}, "POST", "/query?after=0", "holder door"),
                   ({"r", "w", "query"}, "GET", "/id", None), ({"w"}, "PUT", "", None))
         for granted in ("command", "query", "r", "w"):
             self.ctl(cluster, *admin, "permission", "grant", "service", "@group:" + ACME, granted)
