@@ -211,7 +211,7 @@ TEST_CASE("a lone tenant has all client memory, and another is granted some of i
 
   CHECK(p.connect(group("quiet"))->memory.grow_to(10 * mib));
   CHECK(p.told_of(group("noisy")) == 3);
-  CHECK(p.all.front().told == shortage::memory);
+  CHECK(std::ranges::count(p.all, std::optional(shortage::memory), &connection::told) == 3);
   for (auto& one : p.all) one.memory.hold(0);
   CHECK(p.budget->used_bytes() == 0);
 }
