@@ -19,6 +19,13 @@ constexpr auto connect_interval = 100us;
 /// machine, including those of the quiet tenant.
 constexpr unsigned source_addresses = 8;
 
+/// From half of `mean` to one and a half. Equal pauses would repeat the first burst forever.
+tally::clock::duration around(tally::clock::duration mean) {
+  thread_local std::minstd_rand random(std::random_device{}());
+  return mean / 2 + tally::clock::duration(
+                        std::uniform_int_distribution<tally::clock::rep>(0, mean.count())(random));
+}
+
 void run_after(load_context& context, tally::clock::duration pause, std::function<void()> work) {
   const auto timer = std::make_shared<boost::asio::steady_timer>(context.io, pause);
   timer->async_wait([timer, work = std::move(work)](auto) { work(); });
@@ -39,7 +46,7 @@ void repeat(load_context& context, const std::shared_ptr<const native_sender>& s
     const auto code = r.error().code;
     const bool is_first = context.results.fail("flood", std::string(name_of(code)));
     if (is_first && code == error_code::disk_full) std::cout << "disk_full" << std::endl;
-    run_after(context, native_pause, [&context, send] { repeat(context, send); });
+    run_after(context, around(native_pause), [&context, send] { repeat(context, send); });
   });
 }
 
@@ -80,7 +87,7 @@ class http_flooder : public std::enable_shared_from_this<http_flooder> {
     --context_.held;
     context_.results.fail("flood", failure);
     link_.close();
-    open_after(http_pause);
+    open_after(around(http_pause));
   }
 
   load_context& context_;
