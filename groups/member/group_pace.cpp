@@ -47,13 +47,17 @@ void group_pace::report(time_point now) {
 }
 
 bool group_pace::may_propose(const raft::configuration& members, time_point now) {
-  const auto limit = pace_ == nullptr ? std::nullopt : pace_->limit(members, now);
+  if (pace_ == nullptr) return true;
+  const pace_seconds passed = now - std::exchange(credited_at_, now);
+  // The node must know of this group, or it would take another tenant for the only one.
+  if (passed > savings_max) pace_->used(usage_, 0, now);
+  const auto limit = pace_->limit(members, now);
   if (!limit) {
     credit_.reset();
     return true;
   }
   const auto saved_max = *limit * savings_max.count();
-  const auto earned = *limit * pace_seconds(now - std::exchange(credited_at_, now)).count();
+  const auto earned = *limit * passed.count();
   credit_ = credit_ ? std::min(*credit_ + earned, saved_max) : saved_max;
   const auto needed = std::max(*limit * paced_batch_interval.count(),
                                static_cast<double>(cost_of(paced_commands_min, 0)));

@@ -10,7 +10,6 @@
 #include "actors/applying/monitored_state.hpp"
 #include "actors/fair_shares.hpp"
 #include "actors/logging.hpp"
-#include "actors/preemptible.hpp"
 #include "groups/processing/query_turns.hpp"
 
 namespace troupe::groups {
@@ -20,7 +19,6 @@ struct pooled_query {
   std::shared_ptr<const processor> answerer;
   actors::waiting_query query;
   std::shared_ptr<persistence::group_state> data;
-  bool is_slow = false;  ///< probably, because the group's last one was
 };
 
 struct worker {
@@ -101,7 +99,6 @@ struct query_pool::desk {
     std::lock_guard lock(guard);
     if (turns.can_start()) {
       auto [group, next] = turns.start();
-      next.is_slow = !turns.is_quick(group);
       if (is_counted(next)) counted.remove(group);
       *length = counted.total();
       wake_one();
@@ -134,8 +131,6 @@ std::pair<std::unique_ptr<persistence::state_view>, raft::log_index> view_with_i
 }
 
 void run_query(pooled_query& q, clock::time_point now) {
-  std::optional<actors::preemptible> gives_way;
-  if (q.is_slow) gives_way.emplace();
   const auto* monitored = dynamic_cast<const actors::monitored_state*>(q.data.get());
   auto* const monitor = monitored == nullptr ? nullptr : &monitored->monitor();
   std::optional<actors::processor_call> call;

@@ -50,8 +50,6 @@ class query_turns {
     if (!line.waiting.empty()) enter(group, line);
     return started;
   }
-  /// For a group that has a query running.
-  [[nodiscard]] bool is_quick(const Group& group) const { return lines_.at(group).is_quick; }
   void finish(const Group& group, duration took) {
     auto& line = lines_.at(group);
     order_.erase(line.place());

@@ -28,15 +28,20 @@ constexpr double quiet_ratio = 8;
 /// Each of these shares of the time is a strain of 1, and those of the I/O thread add up. Waiting
 /// for a core counts the most, because every other thread on a write's way then waits too.
 constexpr double running_goal = 0.6;
-constexpr double waiting_goal = 0.1;
-constexpr double large_syncs_goal = 0.25;
+constexpr double waiting_goal = 0.25;
+/// A large command cannot be split, so any write that meets its sync waits for the whole of it.
+constexpr double large_syncs_goal = 0.04;
 /// Other programs may keep the cores busy. The I/O thread still gets to run for this share.
-constexpr double running_min = 0.05;
+constexpr double running_min = 0.2;
 /// A smaller sync takes about as long as that of a single command.
 constexpr std::uint64_t large_sync_bytes = 256U << 10U;
 
-/// A limit begins at a strain of 1, and ends only once it has had no effect for this long. Its end
-/// releases all the writes that have queued up, so a short lull must not cause it.
+/// Without strain, a group may start at this rate, and reach this multiple of its smoothed rate.
+/// Otherwise a flood would put all its writes into the log before the node could measure them.
+constexpr double initial_pace = 16e6;
+constexpr double pace_growth = 4;
+
+/// A node is strained from a strain of 1, until it has been below `strain_min` for this long.
 constexpr std::chrono::seconds limit_lasts{1};
 constexpr double strain_min = 0.5;
 constexpr std::chrono::milliseconds announce_interval{200};
@@ -77,7 +82,8 @@ void tenant_pace::heard(raft::node_id node, std::uint64_t limit, time_point now)
 std::optional<double> tenant_pace::limit(const raft::configuration& members, time_point now) {
   std::unique_lock lock(guard_);
   advance(lock, now);
-  auto lowest = limit_;
+  const bool is_shared = !active_.empty() && active_.front()->tenant_ != active_.back()->tenant_;
+  auto lowest = is_shared ? limit_ : std::nullopt;
   for (const auto& [node, peer] : peers_) {
     if (members.contains(node) && (!lowest || peer.rate < *lowest)) lowest = peer.rate;
   }
@@ -93,7 +99,7 @@ void tenant_pace::advance(std::unique_lock<std::mutex>& lock, time_point now) {
   update_limit(rates, now);
   std::erase_if(peers_, [now](const auto& peer) { return peer.second.until <= now; });
 
-  if (!limit_ || !announce_ || now < announces_at_) return;
+  if (now >= limit_ends_ || !announce_ || now < announces_at_) return;
   announces_at_ = now + announce_interval;
   const auto announced = static_cast<std::uint64_t>(*limit_);
   actors::log_debug("pace: strain {:.2f}, busiest group {:.0f}, quietest tenant {:.0f}, limit {}",
@@ -156,19 +162,24 @@ void tenant_pace::update_strain(double seconds, double busiest_group) {
 /// The rates and the strain are smoothed alike. So their ratio is the rate that would cause a
 /// strain of 1, also while both still rise or fall.
 void tenant_pace::update_limit(extremes rates, time_point now) {
-  if (rates.quietest == nullptr) return limit_.reset();
+  if (rates.quietest == nullptr) {
+    limit_ends_ = {};
+    return limit_.reset();
+  }
   const auto lowest = quiet_ratio * rates.quietest_tenant;
-  const bool is_needed = limit_ ? strain_ >= strain_min && rates.busiest_group > lowest / 2
-                                : strain_ >= 1 && rates.busiest_group > lowest;
-  if (is_needed) limit_ends_ = now + limit_lasts;
-  if (now >= limit_ends_) return limit_.reset();
-  if (!limit_) {
+  const bool was_strained = now < limit_ends_;
+  const bool is_strained = was_strained ? strain_ >= strain_min && rates.busiest_group > lowest / 2
+                                        : strain_ >= 1 && rates.busiest_group > lowest;
+  if (is_strained) limit_ends_ = now + limit_lasts;
+  if (is_strained && !was_strained) {
     actors::log_info(
-        "the node is busy: slowing down the writes of group {}, so that quiet groups "
-        "such as {} are not delayed",
+        "the node is busy: slowing down the writes of group {}, so that quiet groups such as {} "
+        "are not delayed",
         rates.busiest->group_, rates.quietest->group_);
   }
-  limit_ = std::max({pace_min, lowest, rates.busiest_group / std::max(strain_, strain_min)});
+  limit_ = now < limit_ends_
+               ? std::max({pace_min, lowest, rates.busiest_group / std::max(strain_, strain_min)})
+               : std::max({initial_pace, lowest, rates.busiest_group * pace_growth});
 }
 
 }  // namespace troupe::groups

@@ -154,6 +154,9 @@ void set_common_options(rocksdb::Options& options) {
   options.stats_dump_period_sec = 0;
   options.stats_persist_period_sec = 0;
   options.max_background_jobs = 2;
+  // A table that reaches the disk all at once delays the log's syncs, and so every group's writes.
+  options.bytes_per_sync = 1U << 20U;
+  options.strict_bytes_per_sync = true;
   options.level_compaction_dynamic_level_bytes = true;
   // Young levels are rewritten or dropped soon: compressing them buys little.
   options.compression = rocksdb::kNoCompression;

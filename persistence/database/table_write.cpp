@@ -88,7 +88,8 @@ status write_table(rocksdb::DB& db, std::span<const change> sorted) {
   // written to.
   if (auto deleted = delete_unfinished_table(db); !deleted.ok()) return deleted;
   constexpr bool is_read_again = true;
-  rocksdb::SstFileWriter table({}, options_of_tables(db), nullptr, !is_read_again);
+  const auto options = options_of_tables(db);
+  rocksdb::SstFileWriter table(rocksdb::EnvOptions(options), options, nullptr, !is_read_again);
   auto outcome = table.Open(path);
   if (outcome.ok()) outcome = fill(table, sorted);
   if (!outcome.ok()) return to_status(outcome, "write", path);

@@ -147,6 +147,21 @@ TEST_CASE("pace: a flood leaves the node time for a quiet tenant, in small batch
   CHECK(n.announced.size() > 5 * 4);
 }
 
+TEST_CASE("pace: a burst of large writes starts slowly only if another tenant is active") {
+  const bool is_shared = GENERATE(false, true);
+  model_host n;
+  n.per_ms = 1e9;
+  auto& bursting = n.add(is_shared ? 0 : 10, 1000);
+  if (is_shared) n.add(50);
+  n.run(1s);
+  bursting.bytes = 100'000;
+  bursting.queued = 300;
+  n.run(1ms);
+  CHECK((is_shared ? bursting.written < 20 : bursting.written == 300));
+  n.run(500ms);
+  CHECK(bursting.queued < 1);
+}
+
 TEST_CASE("pace: several floods get equal shares, and a moderate group is not held back") {
   model_host n;
   auto &a = n.add(flood), &b = n.add(flood), &moderate = n.add(5000);
@@ -215,8 +230,8 @@ TEST_CASE("pace: large writes get only a part of the disk's time") {
   n.add(50);
   n.run(3s);
   n.run(2s);
-  CHECK(noisy.written > 2 * 15);
-  CHECK(noisy.written < 2 * 35);
+  CHECK(noisy.written > 2 * 2);
+  CHECK(noisy.written < 2 * 6);
 }
 
 TEST_CASE("pace: a flood goes on while other programs keep the cores busy") {
@@ -226,8 +241,8 @@ TEST_CASE("pace: a flood goes on while other programs keep the cores busy") {
   n.add(10);
   n.run(4s);
   n.run(1s);
-  CHECK(noisy.written > 4'000);
-  CHECK(noisy.written < 20'000);
+  CHECK(noisy.written > 15'000);
+  CHECK(noisy.written < 25'000);
 }
 
 TEST_CASE("pace: another node's limit holds for the groups that it has, while it repeats it") {
