@@ -1,7 +1,8 @@
 // A server whose kind `tenant` misbehaves on request. While the file that the variable BROKEN names
 // exists, the factory throws for the keys that start with "throws", and does not return for those
-// that start with "hangs". The processor throws for the command "throw", and obeys "write 600 MiB".
-// The group `formless` has no text form, and that of the kind `garbled` throws for every response.
+// that start with "hangs". The processor throws for the command "throw", and obeys "write 600 MiB"
+// and "allocate 4 GiB". The group `formless` has no text form, and that of the kind `garbled`
+// throws for every response.
 //
 // The kind `records` stores each command. "clear" erases them all, "clear in a second" lets them
 // expire, and a command that starts with "lie" only claims to free space.
@@ -11,6 +12,7 @@
 #include <stdexcept>
 #include <thread>
 #include <troupe/server.hpp>
+#include <vector>
 
 namespace {
 
@@ -22,6 +24,10 @@ class thrower final : public troupe::processor {
     if (entry.data.view() == "write 600 MiB") {
       const std::string mebibyte(1U << 20U, 'x');
       for (int i = 0; i < 600; ++i) batch.put("large", mebibyte);
+    }
+    if (entry.data.view() == "allocate 4 GiB") {
+      std::vector<std::string> blocks(4096);
+      for (auto& block : blocks) block.reserve(1U << 20U);
     }
     batch.put(to_string(entry.index), entry.data.view());
     return troupe::reply::ok();
