@@ -16,6 +16,8 @@ constexpr std::chrono::milliseconds growth_measure_interval{2'500};
 /// So that a stop which one large command has caused reaches the other nodes and the operator.
 constexpr std::chrono::seconds stop_time_min{1};
 constexpr std::uint64_t noted_bytes_min = 1U << 20U;
+/// In the result of grown(). Without it, a restart would end a stop without the margin for that.
+constexpr std::uint64_t stopped_bit = 1;
 
 bool is_disk_low(const persistence::free_space& space) {
   return disk_room::level_of(space) >= disk_room::level::low;
@@ -162,8 +164,11 @@ growth_table::bytes_by_group growth_table::grown() const {
   bytes_by_group found;
   const std::scoped_lock lock(guard_);
   for (const auto& [group, each] : rows_) {
-    const auto bytes = each.grown_bytes() / noted_bytes_min * noted_bytes_min;
-    if (bytes > 0) found.emplace(group, bytes);
+    if (each.grown_bytes() < noted_bytes_min) continue;
+    // Rounded up, because less growth could end a stop.
+    const auto bytes =
+        (each.grown_bytes() + noted_bytes_min - 1) / noted_bytes_min * noted_bytes_min;
+    found.emplace(group, bytes | (each.stopped_at ? stopped_bit : 0));
   }
   return found;
 }
@@ -172,7 +177,8 @@ void growth_table::restore(const bytes_by_group& grown) {
   const std::scoped_lock lock(guard_);
   for (const auto& [group, bytes] : grown) {
     auto& restored = rows_[group];
-    restored.put_bytes = restored.settled_bytes = bytes;
+    restored.put_bytes = restored.settled_bytes = bytes & ~stopped_bit;
+    if ((bytes & stopped_bit) != 0) restored.stopped_at = time_point{};
     restored.is_open = false;
   }
 }

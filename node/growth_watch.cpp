@@ -2,11 +2,14 @@
 
 #include <filesystem>
 #include <ranges>
+#include <set>
 #include <utility>
 
 #include "actors/logging.hpp"
 #include "codec/feature.hpp"
 #include "persistence/big_endian.hpp"
+#include "persistence/database/cluster_records.hpp"
+#include "persistence/database/state_keys.hpp"
 #include "persistence/durable_file.hpp"
 #include "persistence/sealed_record.hpp"
 
@@ -18,6 +21,33 @@ constexpr const char* growth_key = "growth";
 constexpr std::size_t growth_field_bytes = sizeof(std::uint64_t);
 /// A node adds its groups after it has started, so until then a missing one has not left.
 constexpr std::chrono::minutes adding_groups_time{1};
+
+bool holds_processor_data(const node_parts& node, raft::group_id group) {
+  const auto pinned = node.states->pin(group);
+  if (!pinned) return false;
+  static constexpr auto space = static_cast<char>(persistence::state_space::data);
+  bool has_data = false;
+  pinned->records->scan({&space, 1}, {}, [&](std::string_view key, std::string_view value) {
+    has_data = !persistence::tells_of_cluster(group, {space, key.substr(1), value});
+    return !has_data;
+  });
+  return has_data;
+}
+
+/// A tenant is a kind's group, an app, or a fixed group that is in use.
+bool has_several_tenants(const node_parts& node) {
+  std::set<std::string> tenants;
+  for (const auto& entry : node.groups->all()) {
+    if (entry->name() == codec::directory_group_name) continue;
+    if (entry->is_shard()) {
+      tenants.insert(entry->is_of_kind() ? entry->name() : entry->app());
+    } else if (holds_processor_data(node, entry->id())) {
+      tenants.insert(entry->name());
+    }
+    if (tenants.size() > 1) return true;
+  }
+  return false;
+}
 
 }  // namespace
 
@@ -51,6 +81,7 @@ growth_watch::growth_watch(caf::actor_system& system, node_parts node,
     saved_ = persistence::unseal(growth_key, *stored).value_or("");
   }
   if (const auto grown = decode_growth(saved_)) node_.room->growth.restore(*grown);
+  if (saved_.empty()) started_at_ -= adding_groups_time;  // no row is older than its group's entry
 
   others_->serve(growth_part, [room = node_.room, &system](const raft::bytes& sent,
                                                            const completion& done) {
@@ -74,10 +105,14 @@ void growth_watch::run(clock::time_point now) {
   if (room.space().all_bytes == UINT64_MAX) return;
   room.growth.review(room.space(), now);
   announce(room.growth.stopped());
+  const bool has_all_groups = now >= started_at_ + adding_groups_time;
+  std::optional<bool> is_shared;
   room.growth.measure(
       [&](raft::group_id group) -> std::optional<std::uint64_t> {
-        if (!node_.groups->find(group) && now > started_at_ + adding_groups_time) return {};
-        return node_.states->estimated_bytes(group);
+        if (has_all_groups && !node_.groups->find(group)) return {};
+        if (!is_shared) is_shared = !has_all_groups || has_several_tenants(node_);
+        // A tenant that is alone takes space from no other, so only its latest writes count.
+        return *is_shared ? node_.states->estimated_bytes(group) : 0;
       },
       now);
   save();

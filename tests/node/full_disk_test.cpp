@@ -1,5 +1,6 @@
 // A replica with a full disk rejects commands, but otherwise keeps working.
 #include "cluster/health/report.hpp"
+#include "codec/feature.hpp"
 #include "codec/session_codec.hpp"
 #include "codec/time_stamp.hpp"
 #include "groups/processing/processor_host.hpp"
@@ -43,7 +44,7 @@ std::string stamped(codec::stamped_kind kind, std::string text = {}) {
 
 struct tight_group : scripted_group {
   void start_deleter(hosting how = hosting::plain) {
-    groups::group_spec spec{.name = "orders", .id = orders};
+    groups::group_spec spec{.name = "orders", .id = orders, .make_processor = {}};
     if (how == hosting::plain) {
       spec.make_processor = groups::host_maker(std::make_shared<deleter>(), nullptr);
     } else if (how == hosting::typed_actor) {

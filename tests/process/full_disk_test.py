@@ -122,9 +122,9 @@ class FullDiskTest(unittest.TestCase):
 
     def test_disks_that_the_cluster_has_filled_are_emptied_by_deleting_keys(self):
         first = self.cluster.nodes[0]
-        # Leaves room for about 50 MiB beside the reserve.
+        # Leaves room for about 30 MiB beside the reserve.
         for node in self.cluster.nodes:
-            ballast_of(node).write_bytes(bytes(90 << 20))
+            ballast_of(node).write_bytes(bytes(100 << 20))
         stored = []
 
         def stays_full():
@@ -134,12 +134,13 @@ class FullDiskTest(unittest.TestCase):
             return len(stored) > 40
 
         wait_until(stays_full, "the state fills the disks")
+        # A lone writer slows down so much that it may stop just short of the reserve.
         for node in self.cluster.nodes:
             leave_free(node, RESERVE - (1 << 20))
         wait_until(lambda: not any(node.is_ready() for node in self.cluster.nodes), "full disks")
         for key in stored:
             wait_until(lambda gone=key: self.ask(first, "DELETE", gone).status in (200, 404), key)
-        for key in stored[:10]:
+        for key in stored[:30]:
             wait_until(lambda new=f"new-{key}": self.ask(first, "PUT", new, os.urandom(1 << 19))
                        .status == 200, "the space is used again")
 
