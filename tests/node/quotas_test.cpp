@@ -123,8 +123,8 @@ TEST_CASE("a size limit covers earlier data, and holds after a restart of all no
 
 TEST_CASE("above its rate a group rejects all but deletions, and applies nothing that it rejects") {
   limited_cluster c(1);
-  c.limit("part", {.write_rate_max = 1});
   const auto opened = session::open(c.at(1).group("part:a")).get();
+  c.limit("part", {.write_rate_max = 1});
   REQUIRE(opened->propose(pair_of(0, mib), {patience, {}}).get());
   const auto rejected = opened->propose("b=1", {patience, {}}).get().error();
   CHECK(rejected.code == error_code::overloaded);
