@@ -125,14 +125,16 @@ TEST_CASE("10,000 waiting queries let their group quiesce, and one write answers
 TEST_CASE("the waits of a client end when it disconnects, and leave room for another group's") {
   constexpr auto limit = groups::wait_table::limits{}.connection_waits_max;
   tenant_cluster c(1);
-  c.create("tenant:leaks");
+  // With a plain name, each wait would first look up the ID, and they could overtake each other.
+  const auto exact = c.any().find_or_create_group("tenant:leaks").get().value().exact_name();
   c.create("tenant:quiet");
   auto remote = client_of(c);
   const auto seen = index_of(remote->group("tenant:quiet"));
+  index_of(remote->group(exact));
   std::vector<std::future<result>> leaked(limit + 1);
-  for (auto& each : leaked) each = remote->group("tenant:leaks").query("", after(never));
+  for (auto& each : leaked) each = remote->group(exact).query("", after(never));
   CHECK(leaked.back().get().error().code == error_code::overloaded);
-  CHECK(remote->group("tenant:leaks").propose("1", {patience}).get());
+  CHECK(remote->group(exact).propose("1", {patience}).get());
 
   auto waiting = remote->group("tenant:quiet").query("", after(seen));
   c.add("tenant:quiet", "1");
@@ -170,10 +172,7 @@ TEST_CASE("a wait that is cancelled also ends on the node that it was forwarded 
 TEST_CASE("a wait ends long before its timeout when its node has no leader") {
   const auto level = GENERATE(consistency::linearizable, consistency::local);
   const bool is_on_leader = GENERATE(false, true);
-  cluster c(3, {"counter"}, [](node_options& o) {
-    keep_leaders(o);
-    o.quiesce_after = 100ms;
-  });
+  cluster c(3, {"counter"}, [](node_options& o) { o.quiesce_after = 100ms; });
   const auto leader = c.await_leader().value();
   const auto kept = is_on_leader ? leader : c.a_follower().value();
   const auto handle = c.at(kept).group("counter");
