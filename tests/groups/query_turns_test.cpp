@@ -57,8 +57,9 @@ TEST_CASE("groups with slow queries take turns, and leave the further thread to 
 TEST_CASE("a group that sends one slow query at a time does not keep the further thread") {
   two_threads turns;
   turns.add_many('a', 10);
+  REQUIRE(turns.start_all() == "aa");
   turns.add('b', 0);
-  REQUIRE(turns.start_all() == "aba");
+  REQUIRE(turns.start_all() == "b");
   turns.finish('b', 1s);
   turns.add('b', 1);
   CHECK_FALSE(turns.can_start());
