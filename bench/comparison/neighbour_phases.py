@@ -45,7 +45,7 @@ class Phase(NamedTuple):
 def writes(in_flight: int, value_bytes: int, keys: int,
            **quota: int) -> Callable[[NeighbourCluster], list[Words]]:
     def floods(cluster: NeighbourCluster) -> list[Words]:
-        group = f"{LIMITED}-{min(quota)}" if quota else NOISY
+        group = f"{LIMITED}-{min(quota)}-{value_bytes}" if quota else NOISY
         if quota:
             cluster.create([group])
             cluster.lead(group, NOISY_NODE)
@@ -65,9 +65,10 @@ def http_reads(cluster: NeighbourCluster, load: str, parameters: str, connection
 
 
 def waits(cluster: NeighbourCluster) -> list[Words]:
+    """A node holds about 65,000, and 12,288 of one native connection."""
     index = cluster.index(NOISY)
     return [http_reads(cluster, "repeat", f"&after={index}&timeout_ms=50000", 4000),
-            ["waits", NOISY, 8000, index]]
+            *(["waits", NOISY, 10_500, index] for _ in range(6))]
 
 
 def connections(cluster: NeighbourCluster) -> list[Words]:
@@ -83,6 +84,8 @@ PHASES = {
     "connections": Phase(connections, "connections", "held"),
     "rate-quota": Phase(writes(4096, 256, 10_000, write_rate_max=RATE_QUOTA), "MiB/s",
                         "bytes_per_second", MIB, has_quota=True),
+    "rate-quota-large": Phase(writes(64, MIB // 16, 64, write_rate_max=RATE_QUOTA), "MiB/s",
+                              "bytes_per_second", MIB, has_quota=True),
     "size-quota": Phase(writes(64, MIB // 16, ALWAYS_NEW, size_max=SIZE_QUOTA), "MiB", "bytes",
                         MIB, fills=True, has_quota=True),
     "alone-on-small-disks": Phase(on_small_disks=True),

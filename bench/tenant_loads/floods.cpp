@@ -12,8 +12,9 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr auto native_pause = 100ms;
-constexpr auto http_pause = 1s;
+constexpr auto request_pause = 100ms;
+/// After a rejected wait or connection.
+constexpr auto long_pause = 1s;
 constexpr auto connect_interval = 100us;
 /// With one source address, the kernel's search for a free port would delay every connect() on this
 /// machine, including those of the quiet tenant.
@@ -34,25 +35,27 @@ void run_after(load_context& context, tally::clock::duration pause, std::functio
 /// Sends one request. The callback also gets the size of its command.
 using native_sender = std::function<void(std::function<void(const result&, std::size_t bytes)>)>;
 
-void repeat(load_context& context, const std::shared_ptr<const native_sender>& send) {
+void repeat(load_context& context, const std::shared_ptr<const native_sender>& send,
+            tally::clock::duration pause) {
   if (context.is_stopping) return;
   ++context.held;
-  (*send)([&context, send, began = tally::clock::now()](const result& r, std::size_t bytes) {
+  (*send)([&context, send, pause, began = tally::clock::now()](const result& r, std::size_t bytes) {
     --context.held;
     if (r) {
       context.results.succeed("flood", began, bytes);
-      return repeat(context, send);
+      return repeat(context, send, pause);
     }
     const auto code = r.error().code;
     const bool is_first = context.results.fail("flood", std::string(name_of(code)));
     if (is_first && code == error_code::disk_full) std::cout << "disk_full" << std::endl;
-    run_after(context, around(native_pause), [&context, send] { repeat(context, send); });
+    run_after(context, around(pause), [&context, send, pause] { repeat(context, send, pause); });
   });
 }
 
-void flood(load_context& context, std::size_t in_flight, native_sender send) {
+void flood(load_context& context, std::size_t in_flight, tally::clock::duration pause,
+           native_sender send) {
   const auto shared = std::make_shared<const native_sender>(std::move(send));
-  for (std::size_t i = 0; i < in_flight; ++i) repeat(context, shared);
+  for (std::size_t i = 0; i < in_flight; ++i) repeat(context, shared, pause);
 }
 
 /// One connection, which is opened again after a failure.
@@ -87,7 +90,7 @@ class http_flooder : public std::enable_shared_from_this<http_flooder> {
     --context_.held;
     context_.results.fail("flood", failure);
     link_.close();
-    open_after(around(http_pause));
+    open_after(around(long_pause));
   }
 
   load_context& context_;
@@ -109,7 +112,7 @@ void flood_writes(load_context& context, const group& to, std::size_t in_flight,
     return static_cast<char>(random());
   });
   const auto sent = std::make_shared<std::atomic<std::size_t>>(0);
-  flood(context, in_flight, [=, &context](auto done) {
+  flood(context, in_flight, request_pause, [=, &context](auto done) {
     const auto number = (*sent)++;
     auto command = std::format("put {}/{:08} ", value_bytes, number % keys);
     command.append(noise, number * value_bytes % offsets, value_bytes);
@@ -125,7 +128,8 @@ void flood_writes(load_context& context, const group& to, std::size_t in_flight,
 
 void flood_queries(load_context& context, const group& to, std::size_t in_flight,
                    const std::string& text, const query_options& options) {
-  flood(context, in_flight, [to, options, request = shared_bytes(text)](auto done) {
+  const auto pause = options.after ? long_pause : request_pause;
+  flood(context, in_flight, pause, [to, options, request = shared_bytes(text)](auto done) {
     to.query(request, options, [done = std::move(done)](const result& r) { done(r, 0); });
   });
 }
