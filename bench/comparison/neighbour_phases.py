@@ -22,6 +22,7 @@ REQUESTS_PER_SECOND = 60
 SCANNED_ROWS = 100_000
 RATE_QUOTA, SIZE_QUOTA = 2 * MIB, 64 * MIB
 ALWAYS_NEW = 10**8  # keys
+LEAD_SECONDS = 1  # of the quiet tenants
 WARMUP_SECONDS = 1.5
 FILL_SECONDS = 90
 
@@ -149,9 +150,11 @@ def run_loads(phase: Phase, cluster: NeighbourCluster, program: pathlib.Path,
     tenants = [word for group, node in QUIET.items()
                for word in (group, cluster.client_ports[node])]
     with contextlib.ExitStack() as stack:
-        quiet, *noisy = (stack.enter_context(running(program, cluster, words))
-                         for words in (["quiet", REQUESTS_PER_SECOND, *tenants], *floods))
-        time.sleep(0.2 if phase.fills else WARMUP_SECONDS)
+        quiet = stack.enter_context(
+            running(program, cluster, ["quiet", REQUESTS_PER_SECOND, *tenants]))
+        time.sleep(LEAD_SECONDS)
+        noisy = [stack.enter_context(running(program, cluster, words)) for words in floods]
+        time.sleep(WARMUP_SECONDS if floods and not phase.fills else 0)
         for load in (quiet, *noisy):
             load.start_measuring()
         if phase.fills and not noisy[0].gets_disk_full():
