@@ -68,7 +68,7 @@ client_slot* client_slots::choose_for_newcomers() {
   return as_slot(newcomers_.cheapest(*crowd, connection_activity::attached));
 }
 
-client_slot* client_slots::choose_for(tenant_key asking) {
+client_slot* client_slots::choose_for(tenant_key asking, bool is_exact) {
   if (const auto larger = settled_.gives_way_to(asking, 1)) {
     // A writer stays open until its response. Writes that hang must leave the port room to accept.
     const auto leaving = open_ - settled_.total() - newcomers_.total();
@@ -76,10 +76,13 @@ client_slot* client_slots::choose_for(tenant_key asking) {
                                                           : connection_activity::attached;
     return as_slot(settled_.cheapest(*larger, cost_max));
   }
+  const auto largest = settled_.largest().value_or(asking);
+  // The replaced client would reconnect, and the node would serve that cycle without end.
+  if (is_exact && largest == asking) return nullptr;
   // The asker is level with the largest. Its first connection is still worth more than a wait.
   const auto cost_max =
       settled_.held_by(asking) == 0 ? connection_activity::waiting : connection_activity::idle;
-  return as_slot(settled_.cheapest(settled_.largest().value_or(asking), cost_max));
+  return as_slot(settled_.cheapest(largest, cost_max));
 }
 
 client_slots::notice client_slots::dismiss(client_slot& slot) {
@@ -110,7 +113,7 @@ void client_slot::set_tenant(tenant_key now) {
   move_to(stage_);
 }
 
-bool client_slot::take() {
+bool client_slot::take(bool is_exact) {
   if (stage_ != stage::newcomer) return true;
   std::unique_lock lock(port_->mutex_);
   if (stage_ != stage::newcomer) return true;
@@ -122,7 +125,7 @@ bool client_slot::take() {
     move_to(stage::settled);
     return true;
   }
-  auto* const chosen = port_->choose_for(tenant());
+  auto* const chosen = port_->choose_for(tenant(), is_exact);
   client_slots::notice tell;
   if (chosen != nullptr) {
     tell = port_->dismiss(*chosen);

@@ -3,8 +3,8 @@
 //
 // A connection is a *newcomer* until a request shows its tenant, and only then takes one of the
 // port's slots. If none is free, the tenant with the most gives one up. If that is the newcomer's
-// own tenant, it loses an idle connection, or else the request is rejected. Deciding at the accept
-// would let a tenant beyond the limit displace its own working clients forever.
+// own tenant, the request is rejected. Deciding at the accept would let a tenant beyond the limit
+// displace its own working clients forever.
 //
 // Newcomers use the free slots and a few spare ones, so a full port still learns who is asking.
 // When there are too many, the oldest of the largest crowd is closed.
@@ -57,7 +57,7 @@ class client_slots : public std::enable_shared_from_this<client_slots> {
 
   /// These three need the mutex.
   [[nodiscard]] client_slot* choose_for_newcomers();
-  [[nodiscard]] client_slot* choose_for(tenant_key asking);
+  [[nodiscard]] client_slot* choose_for(tenant_key asking, bool is_exact);
   [[nodiscard]] notice dismiss(client_slot& slot);
   void warn();
 
@@ -81,8 +81,10 @@ class client_slot : public resource_holder, public std::enable_shared_from_this<
 
   /// The connection and all its memory count for this tenant from now on.
   void set_tenant(tenant_key now);
-  /// Call it before each request of a tenant. False: the request must be rejected.
-  [[nodiscard]] bool take();
+  /// Call it before each request of a tenant. False: the request must be rejected. Unless the
+  /// subject `is_exact`, as a group is, several tenants may hide behind it. The connection may then
+  /// also replace an idle one of its own subject.
+  [[nodiscard]] bool take(bool is_exact = false);
   /// Frees the slot. Claims of memory may last longer. Idempotent.
   void close();
   [[nodiscard]] memory_source memory() { return {port_->memory_.get(), shared_from_this()}; }

@@ -28,13 +28,17 @@ std::uint64_t subject_of(const request& r) {
   return actors::tenant_hash(r.remote) + actors::tenant_hash(r.path.substr(0, r.path.find('/', 1)));
 }
 
+bool addresses_group(const request& r) {
+  return r.path.starts_with(group_routes_prefix);
+}
+
 bool is_probe(const request& r) {
   return r.path.starts_with("/health/") || r.path == "/metrics";
 }
 
 bool changes_nothing(const request& r) {
   return r.method == "GET" || r.method == "HEAD" ||
-         (r.path.starts_with(group_routes_prefix) && r.path.ends_with("/query"));
+         (addresses_group(r) && r.path.ends_with("/query"));
 }
 
 }  // namespace troupe::http

@@ -12,6 +12,9 @@ namespace troupe::http {
 /// with the path's first segment.
 [[nodiscard]] std::uint64_t subject_of(const request& r);
 
+/// Whether that subject is a group, and so one tenant. An app or an address may stand for many.
+[[nodiscard]] bool addresses_group(const request& r);
+
 /// Health checks and metrics belong to no tenant, and must work while the port is full.
 [[nodiscard]] bool is_probe(const request& r);
 

@@ -383,7 +383,7 @@ class session final : public connection, public std::enable_shared_from_this<ses
   bool is_open_ended_ = false;     ///< the call in work waits for as long as its client does
   bool is_writing_ = false;        ///< a write to the socket is in progress
   bool is_lingering_ = false;      ///< nothing more is written, and what arrives is dropped
-  bool is_leaving_ = false;        ///< it has lost its slot, and closes after the response
+  bool is_leaving_ = false;        ///< it has no slot, and closes after the response
   bool is_streaming_ = false;
   bool is_chunking_ = false;
   std::string_view allowed_origin_;  ///< of the current request
@@ -554,7 +554,8 @@ bool session::take_slot(const exchange& asking) {
   // It may have been rejected while it was authenticated.
   if (closed_) return false;
   slot_->set_tenant({actors::tenant_hash(asking.user()), slot_->subject});
-  if (!is_probe(asking.request()) && !slot_->take()) {
+  if (!is_probe(asking.request()) && !slot_->take(addresses_group(asking.request()))) {
+    is_leaving_ = true;  // without lingering, since a flood repeats this
     keep_alive_ = false;
     return false;
   }

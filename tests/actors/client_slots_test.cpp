@@ -82,6 +82,17 @@ TEST_CASE("a lone tenant has all slots, and displaces only an idle connection of
   CHECK(p.told_of(group("a")) == (doing == idle ? 1 : 0));
 }
 
+TEST_CASE("a group that has the most slots replaces none of its own") {
+  port p(10);
+  p.fill(10, group("a"), idle);
+  const auto slot = p.accept().slot;
+  slot->set_tenant(group("a"));
+  CHECK_FALSE(slot->take(true));
+  CHECK(p.told_of(group("a")) == 0);
+  slot->set_tenant(group("b"));
+  CHECK(slot->take(true));
+}
+
 TEST_CASE("the tenant with the most slots gives way until both have as many") {
   const auto doing = GENERATE(waiting, attached);
   port p(10);
