@@ -145,6 +145,7 @@ def run_loads(phase: Phase, cluster: NeighbourCluster, program: pathlib.Path,
         cluster.lead(group, node)
     cluster.ask("POST", f"{NOISY}/command", "put wakes abandoned waits")
     floods = phase.floods(cluster)
+    os.sync()  # Otherwise the kernel may write earlier files during this phase.
     cluster.settle()
     cluster.peak_mib()
     tenants = [word for group, node in QUIET.items()
@@ -154,7 +155,7 @@ def run_loads(phase: Phase, cluster: NeighbourCluster, program: pathlib.Path,
             running(program, cluster, ["quiet", REQUESTS_PER_SECOND, *tenants]))
         time.sleep(LEAD_SECONDS)
         noisy = [stack.enter_context(running(program, cluster, words)) for words in floods]
-        time.sleep(WARMUP_SECONDS if floods and not phase.fills else 0)
+        time.sleep(0 if phase.fills else WARMUP_SECONDS)
         for load in (quiet, *noisy):
             load.start_measuring()
         if phase.fills and not noisy[0].gets_disk_full():
