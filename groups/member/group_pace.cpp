@@ -9,9 +9,10 @@ namespace {
 
 using pace_seconds = std::chrono::duration<double>;
 
-/// A group at the limit starts a batch this often, unless that would have fewer commands.
+/// A group at the limit starts a batch this often, unless that would have so few commands that
+/// its fixed cost would cause most of the strain.
 constexpr pace_seconds paced_batch_interval{0.002};
-constexpr std::uint64_t paced_commands_min = 16;
+constexpr std::uint64_t paced_commands_min = 64;
 constexpr pace_seconds savings_max{0.1};
 /// The limit may rise meanwhile, and requests' deadlines come closer.
 constexpr std::chrono::milliseconds paced_wait_max{50};

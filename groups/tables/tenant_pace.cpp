@@ -28,7 +28,7 @@ constexpr double quiet_ratio = 8;
 /// Each of these shares of the time is a strain of 1, and those of the I/O thread add up. Waiting
 /// for a core counts the most, because every other thread on a write's way then waits too.
 constexpr double running_goal = 0.6;
-constexpr double waiting_goal = 0.25;
+constexpr double waiting_goal = 0.35;
 /// A large command cannot be split, so any write that meets its sync waits for the whole of it.
 constexpr double large_syncs_goal = 0.04;
 /// Other programs may keep the cores busy. The I/O thread still gets to run for this share.

@@ -278,10 +278,11 @@ TEST_CASE("pace: a leader appends the writes in order, as its limit allows") {
   paced_leader g;
   g.add("abcde");
   CHECK(g.appended_in(0ms) == "ab");  // from its savings
-  CHECK(g.appended_in(20ms) == "c");
-  g.add("f");
-  CHECK(g.appended_in(100ms) == "de");
-  CHECK(g.appended_in(50ms) == "f");
+  CHECK(g.appended_in(60ms).empty());
+  CHECK(g.appended_in(20ms) == "cd");
+  g.add("fg");
+  CHECK(g.appended_in(100ms) == "ef");
+  CHECK(g.appended_in(100ms) == "g");
   CHECK(g.heard->empty());
 }
 
@@ -297,8 +298,8 @@ TEST_CASE("pace: a write that cannot have its turn in time is rejected, and is n
 
 TEST_CASE("pace: a write with a short timeout is not rejected if its turn comes soon") {
   paced_leader g;
-  g.add("abc", 100ms);
-  CHECK(g.appended_in(20ms) == "abc");
+  g.add("abc", 140ms);
+  CHECK(g.appended_in(80ms) == "abc");
   CHECK(g.heard->empty());
 }
 
