@@ -9,7 +9,6 @@ import unittest
 from cluster import Cluster
 from ctl_accounts_test import AUTH
 from limits_case import ITEM, KIB, MIB, STREAM, LimitsCase, next_block, put
-from memory_test import announce
 from programs import program
 from waiting import wait_until
 
@@ -22,11 +21,13 @@ class WatchersTest(LimitsCase):
         return self.metric("troupe_client_memory_bytes")
 
     @contextlib.contextmanager
-    def memory_for_small_responses_only(self):
+    def memory_for_small_responses_only(self, target):
+        """The tenant of `target` holds the rest, since another would have to give way to it."""
         size = MEMORY_MIB * MIB * 7 // 8 - 48 * KIB
-        with announce(self.node.http_port, size):
+        with contextlib.closing(self.send("POST", target, {"Content-Length": str(size)})):
             wait_until(lambda: self.memory() >= size, "a claim on the memory")
             yield
+        wait_until(lambda: self.memory() < MIB, "free memory")
 
     def test_a_large_event_reaches_more_watchers_than_the_workers_can_queue(self):
         self.start()
@@ -59,7 +60,7 @@ class WatchersTest(LimitsCase):
         self.start("--client-memory-mib-max", str(MEMORY_MIB))
         watch = f"{EVENTS}?wait_ms=60000&cursor={self.cursor(EVENTS)}"
         other = self.open_stream(f"{ITEM}/b/events")
-        with self.memory_for_small_responses_only():
+        with self.memory_for_small_responses_only(f"{ITEM}/a/say"):
             streams = [self.open_stream(watch) for _ in range(10)]
             polls = [self.send("GET", watch) for _ in range(20)]
             self.wait_for_polls(31)
@@ -78,14 +79,14 @@ class WatchersTest(LimitsCase):
         self.start("--client-memory-mib-max", str(MEMORY_MIB))
         self.ask("PUT", "/kv/v1/a", b"v" * (100 * KIB))
         get = {"op": "get", "key": "a"}
-        with self.memory_for_small_responses_only():
-            self.call("a/fetch", {"verses": 10}, status=429)
+        with self.memory_for_small_responses_only("/kv/v1"):
             self.transact({"then": [get]}, 429)
             # Not 429, which would mean that nothing was written.
-            self.call("a/bump", {"verses": 10}, {"Idempotency-Key": "k"}, 504)
             self.transact({"then": [get, put("b", 1)]}, 504)
+        with self.memory_for_small_responses_only(f"{ITEM}/a/say"):
+            self.call("a/fetch", {"verses": 10}, status=429)
+            self.call("a/bump", {"verses": 10}, {"Idempotency-Key": "k"}, 504)
             self.call("b/bump", {"verses": 1})
-        wait_until(lambda: self.memory() < MIB, "free memory")
         repeated = self.call("a/bump", {"verses": 10}, {"Idempotency-Key": "k"})
         self.assertEqual(len(repeated.json()), 10)
         self.assertEqual(self.ask("GET", f"{ITEM}/a").json()["state"]["bumps"], 1)
