@@ -105,8 +105,9 @@ void check_growth(const cluster_picture& cluster, findings& out) {
                 first.app};
   if (stopped.size() > 1) {
     found.evidence += "; also stopped: " + stopped[1].name;
-    if (stopped.size() > 2)
+    if (stopped.size() > 2) {
       found.evidence += " and " + std::to_string(stopped.size() - 2) + " more";
+    }
     for (const auto& group : stopped | std::views::take(listed_groups_max)) {
       found.groups.push_back(group.name);
     }

@@ -33,8 +33,9 @@ group_pace::group_pace(tenant_pace* pace, tenant_pace::usage usage, timer ask_af
 
 void group_pace::appended(const raft::entries& entries) {
   for (const auto& e : entries) {
-    if (is_command(e->type) && !is_expiry_entry(*e))
+    if (is_command(e->type) && !is_expiry_entry(*e)) {
       unreported_ += cost_of(e->count, e->data.size());
+    }
   }
 }
 

@@ -137,8 +137,9 @@ tenant_pace::extremes tenant_pace::update_rates(double seconds, time_point now) 
       found.busiest_group = replica.rate_;
       found.busiest = &replica;
     }
-    if (steady == nullptr || (found.quietest != nullptr && peaks >= found.quietest_tenant))
+    if (steady == nullptr || (found.quietest != nullptr && peaks >= found.quietest_tenant)) {
       continue;
+    }
     found.quietest_tenant = peaks;
     found.quietest = steady;
   }

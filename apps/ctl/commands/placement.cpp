@@ -247,8 +247,9 @@ outcome place_kind(session& s, const kind_arguments& given) {
   const auto limits = send_quota(s, target, given.limits);
   if (!limits) {
     auto failed = limits.error();
-    if (!placed.empty())
+    if (!placed.empty()) {
       failed.message = "the kind is placed; setting its quota: " + failed.message;
+    }
     return raft::unexpected(failed);
   }
   shown["quota"] = *limits;
