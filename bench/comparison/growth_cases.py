@@ -36,6 +36,7 @@ NOT_TIMED = {
     r"POST /actors/v1$|/start\.": "timed as its calls",
     r"/end-user-tokens$": "reads no data",
     r"/groups/[^/]*/id$|troupectl group id": "reads one row of the directory",
+    r"/groups/[^/]*/quota$|troupectl group limit": "reads or writes one row of the directory",
     r"POST /admin/v1/backup$": "timed as troupectl backup",
     r"/(command|query)$|troupectl group (call|query)": "costs what the group's processor does",
     r"login|password|(POST|PUT) .*/auth/users?$|troupectl user add": "takes as long as bcrypt",
