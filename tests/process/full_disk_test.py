@@ -122,22 +122,26 @@ class FullDiskTest(unittest.TestCase):
 
     def test_disks_that_the_cluster_has_filled_are_emptied_by_deleting_keys(self):
         first = self.cluster.nodes[0]
-        # Leaves room for about 30 MiB beside the reserve.
+        # Leaves room for about 60 MiB beside the reserve.
         for node in self.cluster.nodes:
-            ballast_of(node).write_bytes(bytes(100 << 20))
+            ballast_of(node).write_bytes(bytes(70 << 20))
         stored = []
 
         def stays_full():
             while self.ask(first, "PUT", f"k{len(stored)}", os.urandom(1 << 19)).status == 200:
                 stored.append(f"k{len(stored)}")
             # The log first takes as much as the state, and must give that back.
-            return len(stored) > 40
+            return len(stored) > 60
+
+        def are_full():
+            # A writer is stopped short of the reserve, so the ballast takes the rest. It also takes
+            # the space of the log, which a node compacts once its disk is full.
+            for node in self.cluster.nodes:
+                leave_free(node, RESERVE - (1 << 20))
+            return not any(node.is_ready() for node in self.cluster.nodes)
 
         wait_until(stays_full, "the state fills the disks")
-        # A lone writer slows down so much that it may stop just short of the reserve.
-        for node in self.cluster.nodes:
-            leave_free(node, RESERVE - (1 << 20))
-        wait_until(lambda: not any(node.is_ready() for node in self.cluster.nodes), "full disks")
+        wait_until(are_full, "full disks")
         for key in stored:
             wait_until(lambda gone=key: self.ask(first, "DELETE", gone).status in (200, 404), key)
         for key in stored[:30]:
