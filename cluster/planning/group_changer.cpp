@@ -428,12 +428,24 @@ class group_changer::changes {
     return node == facts().self || facts().nodes->is_connected(node);
   }
 
+  /// Ascending.
+  [[nodiscard]] placement::node_list connected_nodes() const {
+    placement::node_list nodes;
+    for (const auto& [node, address] : facts().nodes->addresses()) {
+      if (is_connected(node)) nodes.push_back(node);
+    }
+    return nodes;
+  }
+
   /// Placing takes time in proportion to all groups, so it is done for many new ones in advance.
   /// The error is what the creation waits for.
   raft::expected<placement::node_list, std::string> next_voters(const std::string& kind) {
     const bool is_enabled = node_.cluster->mode() != placement::placement_mode::every_node;
-    if (is_enabled && now_ >= reports_until_) {
+    // Without the report of a node that has returned, a new group could get too few voters.
+    if (is_enabled && (now_ >= reports_until_ || is_collecting_ ||
+                       !std::ranges::includes(asked_to_report_, connected_nodes()))) {
       if (!std::exchange(is_collecting_, true)) {
+        asked_to_report_ = connected_nodes();
         collect_reports(node_, *others_, [inbox = inbox_](placement::cluster_reports reports) {
           inbox.post([&](events& mail) { mail.reports = std::move(reports); });
         });
@@ -449,6 +461,7 @@ class group_changer::changes {
     const auto is_up = [this](raft::node_id node) { return is_connected(node); };
     if (spare.empty() || !std::ranges::all_of(spare.back(), is_up)) {
       std::erase_if(reports_.nodes, [&](const auto& node) { return !is_up(node.first); });
+      std::erase_if(asked_to_report_, [&](raft::node_id node) { return !is_up(node); });
       const auto now_ms = node_.cluster->now_ms();
       placement::voter_lists placed = raft::unexpected(placement::wait_reason::no_spare_node);
       node_.cluster->read([&](const placement::directory& state) {
@@ -499,6 +512,7 @@ class group_changer::changes {
   /// By kind: why placing has failed, and until when it is not tried again.
   std::map<std::string, std::pair<std::string, clock::time_point>> obstacles_;
   placement::cluster_reports reports_;
+  placement::node_list asked_to_report_;  ///< those that were connected then, and still are
   clock::time_point reports_until_;
   bool is_collecting_ = false;
   /// By kind: its layout when they were chosen, and the voters of new groups. The next is last.
