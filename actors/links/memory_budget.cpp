@@ -83,6 +83,7 @@ void memory_budget::relist(resource_holder& holder) {
 }
 
 memory_claim::memory_claim(memory_claim&& other) noexcept
+    // NOLINTNEXTLINE(performance-move-constructor-init): `other` may claim again from its source
     : from_(other.from_), bytes_(std::exchange(other.bytes_, 0)) {}
 
 memory_claim& memory_claim::operator=(memory_claim&& other) noexcept {
