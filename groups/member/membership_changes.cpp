@@ -10,6 +10,7 @@
 #include "actors/system_clock.hpp"
 #include "codec/configuration_context.hpp"
 #include "codec/feature.hpp"
+#include "codec/group_name.hpp"
 #include "groups/member/staged_change.hpp"
 #include "groups/peers/next_book.hpp"
 #include "groups/replicas/problems.hpp"
@@ -214,8 +215,16 @@ void membership_changes::follow_plan(clock::time_point now) {
   if (!step.change) return;
   const auto target = raft::next_configuration(core.peers(), *step.change);
   if (!target) return;
-  step.change->context = context_of(facts.nodes->book_of(target->members()), {},
-                                    former_voters(*target), step.generation);
+  auto book = facts.nodes->book_of(target->members());
+  for (auto& record : book) {
+    // This node may know a new one only from --members, and so overtake the request that adds it.
+    // Without a new timestamp, the others would expect the data that it had before a removal.
+    if (replica_.spec.id == codec::directory_group && !core.peers().contains(record.id) &&
+        !facts.nodes->is_in_a_group(record.id)) {
+      record.added = time_of_addition(system_now<std::chrono::microseconds>(), record.added);
+    }
+  }
+  step.change->context = context_of(std::move(book), {}, former_voters(*target), step.generation);
   const auto at = propose(*step.change);
   if (const auto text = describe_change(*step.change); at && !text.empty()) {
     actors::log_as(replica_.spec.routine(), "group {}: {} at index {}", group, text,
