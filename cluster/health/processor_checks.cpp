@@ -201,9 +201,8 @@ void check_problems(const cluster_picture& cluster, findings& out) {
     for (const auto* replicas : {&node->replicas, &node->unregistered}) {
       for (const auto& [name, replica] : *replicas) {
         for (const auto& problem : replica.problems) {
-          if (problem.kind == start_problem) continue;  // see check_starts() {
+          if (problem.kind == start_problem) continue;  // see check_starts()
           const bool is_whole_app = problem.kind == "unregistered" && !replica.app.empty();
-          }
           // Each of these entries needs a command of its own.
           const bool has_command = is_about_one_command(problem) || is_in_handler(problem);
           const auto entry = has_command ? problem.index : raft::log_index{};
