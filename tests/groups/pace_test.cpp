@@ -140,11 +140,11 @@ TEST_CASE("pace: a flood leaves the node time for a quiet tenant, in small batch
   auto& quiet = n.add(GENERATE(1.0, 50.0, 1000.0));
   n.run(3s);
   n.run(5s);
-  CHECK(noisy.written > 5 * 50'000);
-  CHECK(noisy.written < 5 * 70'000);
+  CHECK(noisy.written > 5UL * 50'000);
+  CHECK(noisy.written < 5UL * 70'000);
   CHECK(noisy.largest_batch < 250);
   CHECK(quiet.held_ms == 0);
-  CHECK(n.announced.size() > 5 * 4);
+  CHECK(n.announced.size() > 5UL * 4);
 }
 
 TEST_CASE("pace: a burst of large writes starts slowly only if another tenant is active") {
@@ -230,8 +230,8 @@ TEST_CASE("pace: large writes get only a part of the disk's time") {
   n.add(50);
   n.run(3s);
   n.run(2s);
-  CHECK(noisy.written > 2 * 2);
-  CHECK(noisy.written < 2 * 6);
+  CHECK(noisy.written > 2UL * 2);
+  CHECK(noisy.written < 2UL * 6);
 }
 
 TEST_CASE("pace: a flood goes on while other programs keep the cores busy") {
