@@ -12,12 +12,13 @@ FORM = {"Content-Type": "application/x-www-form-urlencoded"}
 # Their bodies are the data itself, and any field of a Nacos publication.
 TAKE_BYTES = {"POST /admin/v1/groups/{}/command", "PUT /admin/v1/restore/backup"}
 TAKE_ANY_FIELD = {"POST /admin/v1/import/config", "DELETE /admin/v1/import/config"}
+READS = {"POST /admin/v1/groups/{}/query"}
 
 
 def documented_changes():
     text = "".join(page.read_text() for page in (ROOT / "docs").rglob("*.md"))
     found = re.findall(r"`((?:POST|PUT|DELETE) /admin/v1/[^` ?]*)", text)
-    return {re.sub(r"{\w+}", "{}", route) for route in found}
+    return {re.sub(r"{\w+}", "{}", route) for route in found} - READS
 
 
 class AdminConditionsTest(unittest.TestCase):
