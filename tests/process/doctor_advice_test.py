@@ -163,6 +163,8 @@ class DoctorAdviceTest(unittest.TestCase):
         self.assertNotRegex(json.dumps(self.findings()), "--data-dir|begin-incomplete|replace")
         self.run_command(remedy)
         for node in (second, third):
+            if node is third:  # only the first node remembers its former data
+                self.cluster.transfer("cluster:directory", second)
             fault = f"not ready: node {node.id}: .*waits to be added"
             # The command is offered only while every group has a leader and a working majority.
             self.run_command(wait_until(

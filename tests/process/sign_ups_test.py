@@ -163,6 +163,22 @@ class ChangesOfSingleGroups(KindsCase):
 
 
 class Safeguards(KindsCase):
+    def test_a_tenant_that_is_created_just_after_a_node_has_returned_has_three_voters(self):
+        cluster = self.start(placed=True)
+        first, _, absent = cluster.nodes
+        absent.terminate()
+        self.assertEqual(request(first, "PUT", GROUPS + "tenant:before").status, 200)
+        absent.start()
+
+        def has_reported():
+            shown = first.get_json("/admin/v1/placement")["nodes"][2]
+            return shown["state"] == "up" and shown["disk_free_bytes"] is not None
+
+        wait_until(has_reported, "the node's report")
+        self.assertEqual(request(first, "PUT", GROUPS + "tenant:after").status, 200)
+        members = first.group("tenant:after")["members"]
+        self.assertEqual([member["id"] for member in members if member["voter"]], [1, 2, 3])
+
     def test_a_node_that_is_rolled_back_does_not_empty_newer_tenants(self):
         cluster = self.start()
         keeper, rolled, absent = cluster.nodes
