@@ -162,9 +162,15 @@ class DoctorAdviceTest(unittest.TestCase):
         remedy = self.advice("not ready: node 1: .*no leader")
         self.assertNotRegex(json.dumps(self.findings()), "--data-dir|begin-incomplete|replace")
         self.run_command(remedy)
+
+        def second_leads_directory():
+            """The planner sees to that, once the node votes."""
+            return any(group["name"] == "cluster:directory" and group["leader"] == second.id
+                       for group in first.get_json("/admin/v1/placement")["groups"])
+
         for node in (second, third):
             if node is third:  # only the first node remembers its former data
-                self.cluster.transfer("cluster:directory", second)
+                wait_until(second_leads_directory, "the directory's new leader")
             fault = f"not ready: node {node.id}: .*waits to be added"
             # The command is offered only while every group has a leader and a working majority.
             self.run_command(wait_until(
