@@ -136,7 +136,7 @@ TEST_CASE("a node without a shard forwards every kind of request, and clients ar
   std::promise<error> skipped;
   control_group(outside, "purses:0", {codec::control_kind::skip, 1, raft::term{1}},
                 [&](error e) { skipped.set_value(std::move(e)); });
-  CHECK_THAT(skipped.get_future().get().message, Catch::Contains("suspended at entry 1"));
+  CHECK_THAT(skipped.get_future().get().message, Catch::Contains("out of memory at entry 1"));
 
   const auto remote = c.connect_to(4);
   for (const auto& key : {first.key(), second.key()}) {
