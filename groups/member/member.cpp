@@ -148,7 +148,7 @@ void member::advance(clock::time_point now) {
   // A stall wakes a quiesced leader, so the time that it has slept must be counted first. Otherwise
   // it would take that time for its followers' silence and step down, which they would never
   // notice.
-  if (is_stalled && replica_.leads()) core().tick(std::exchange(ticks, 0));
+  if ((is_stalled || yields) && replica_.leads()) core().tick(std::exchange(ticks, 0));
   core().storage_stalled(is_stalled || yields);
   core().tick(ticks);
   // The others may have elected another leader during a suspend, which the ticks do not count.
