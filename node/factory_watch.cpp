@@ -4,6 +4,8 @@
 #include <chrono>
 #include <utility>
 
+#include "actors/logging.hpp"
+
 namespace troupe::groups {
 
 void factory_watch::enter(std::string call) {
@@ -13,8 +15,14 @@ void factory_watch::enter(std::string call) {
 }
 
 void factory_watch::leave() {
-  const std::lock_guard lock(guard_);
-  running_.clear();
+  using namespace std::chrono_literals;
+  std::unique_lock lock(guard_);
+  const auto call = std::exchange(running_, {});
+  const auto took = actors::clock::now() - running_since_;
+  lock.unlock();
+  if (call.empty() || took < 1s) return;
+  actors::log_warning("{} took {} ms, and no other replica could start meanwhile", call,
+                      took / 1ms);
 }
 
 bool factory_watch::fail(raft::group_id id, failed_start failure) {

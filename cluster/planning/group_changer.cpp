@@ -4,11 +4,13 @@
 #include <deque>
 #include <list>
 #include <map>
+#include <mutex>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "actors/deadline.hpp"
+#include "actors/fair_shares.hpp"
 #include "actors/logging.hpp"
 #include "cluster/directory/app_table.hpp"
 #include "cluster/placement/planner/planner.hpp"
@@ -25,7 +27,7 @@ namespace {
 /// Responds once the node has acted on all that the directory had when it was asked.
 constexpr const char* settled_part = "#settled";
 
-constexpr long group_changes_max = 16'384;
+constexpr std::size_t group_changes_max = 16'384;
 /// More elections at once would time each other out.
 constexpr std::size_t active_changes_max = 256;
 /// After so many steps, a change no longer goes before those that have not begun.
@@ -34,6 +36,17 @@ constexpr int timeouts_per_report = 5;
 constexpr std::chrono::seconds between_summaries{10};
 
 using codec::catalog_action;
+using kind_shares = actors::fair_shares<std::string>;
+
+/// `name` is a group's or a kind's.
+std::string kind_of_change(const std::string& name) {
+  return name.substr(0, name.find(':'));
+}
+
+/// A change that has begun cannot be taken back, so a smaller kind exceeds the limit instead.
+bool admits_change(const kind_shares& held, const std::string& kind, std::size_t limit) {
+  return held.total() < limit || (held.total() < 2 * limit && held.gives_way_to(kind).has_value());
+}
 
 struct change_waiter {
   clock::time_point deadline;
@@ -126,6 +139,27 @@ struct group_changer::events {
   std::optional<placement::cluster_reports> reports;
 };
 
+/// Counts the requests in progress, from any thread.
+class group_changer::places : public std::enable_shared_from_this<places> {
+ public:
+  /// Null if the kind has too many. Otherwise the request counts while a copy of the result exists.
+  std::shared_ptr<void> take(const std::string& kind) {
+    auto release = [self = shared_from_this(), kind](void* /*unused*/) {
+      const std::lock_guard releasing(self->guard_);
+      self->held_.remove(kind);
+    };
+    std::unique_lock lock(guard_);
+    if (!admits_change(held_, kind, group_changes_max)) return nullptr;
+    held_.add(kind);
+    lock.unlock();
+    return {this, std::move(release)};
+  }
+
+ private:
+  std::mutex guard_;
+  kind_shares held_;
+};
+
 /// The state of the loop. A group with changes, or a kind that is being placed, is in exactly one
 /// place: `ready_`, `paused_`, `reading_`, or a request in flight that ends with events::progress.
 class group_changer::changes {
@@ -161,13 +195,16 @@ class group_changer::changes {
   [[nodiscard]] group_change& first_of(const std::string& group) {
     return by_group_.at(group).front();
   }
+  [[nodiscard]] std::deque<std::string>& ready_with(const std::string& group) {
+    return ready_[kind_of_change(group)];
+  }
 
   // ---- beginning and ending ---------------------------------------------------------------------
 
   void add(events::request request) {
     const std::string name(codec::split_exact_name(request.asked.name).name);
     auto& queue = by_group_[name];
-    if (queue.empty()) ready_.push_back(name);
+    if (queue.empty()) ready_with(name).push_back(name);
     if (queue.empty() || queue.back().steps > 0 || queue.back().asked != request.asked) {
       queue.push_back({std::move(request.asked)});
     }
@@ -182,7 +219,7 @@ class group_changer::changes {
     if (found->second.empty()) {
       by_group_.erase(found);
     } else {
-      ready_.push_back(group);
+      ready_with(group).push_back(group);
     }
     if (why.code == error_code::ok && ended.creates()) return report_creation(group, ended);
     result outcome = response{};
@@ -216,7 +253,8 @@ class group_changer::changes {
 
   /// The first to start finish first. Otherwise an overloaded cluster would begin all and end none.
   void resume(const std::string& group) {
-    first_of(group).steps < favored_steps_max ? ready_.push_front(group) : ready_.push_back(group);
+    auto& ready = ready_with(group);
+    first_of(group).steps < favored_steps_max ? ready.push_front(group) : ready.push_back(group);
   }
 
   void expire() {
@@ -252,16 +290,32 @@ class group_changer::changes {
 
   // ---- steps ------------------------------------------------------------------------------------
 
+  /// Removes a ready group of the next kind that may have another active change.
+  std::optional<std::string> take_ready() {
+    auto next = ready_.upper_bound(last_kind_);
+    for (auto left = ready_.size(); left > 0; --left, ++next) {
+      if (next == ready_.end()) next = ready_.begin();
+      auto& [kind, groups] = *next;
+      if (!admits_change(active_, kind, active_changes_max)) continue;
+      last_kind_ = kind;
+      auto group = std::move(groups.front());
+      groups.pop_front();
+      if (groups.empty()) ready_.erase(next);
+      return group;
+    }
+    return std::nullopt;
+  }
+
   void read() {
-    while (!ready_.empty() && in_flight_ + reading_.size() < active_changes_max) {
-      auto group = std::move(ready_.front());
-      ready_.pop_front();
+    while (auto ready = take_ready()) {
+      auto group = *std::move(ready);
       auto& change = first_of(group);
       if (change.waiters.empty()) {
         end(group, {});
         continue;
       }
       if (change.steps++ == 0) change.obstacle = "the directory has no leader";
+      active_.add(kind_of_change(group));
       reading_.push_back(std::move(group));
     }
     if (reading_.empty()) return;
@@ -272,6 +326,7 @@ class group_changer::changes {
   void decide_all(const error& of_read) {
     std::vector<std::string> made;
     for (const auto& group : std::exchange(reading_, {})) {
+      active_.remove(kind_of_change(group));
       auto& change = first_of(group);
       if (of_read.code == error_code::refused || change.waiters.empty()) {
         end(group, of_read);
@@ -310,8 +365,7 @@ class group_changer::changes {
 
   group_step next_step(const std::string& group, group_change& change) const {
     const bool is_placing = change.is(catalog_action::place);
-    const auto kind = std::string_view(group).substr(0, group.find(':'));
-    const bool is_expected = expects_kind(node_, kind);
+    const bool is_expected = expects_kind(node_, kind_of_change(group));
     group_step step;
     node_.cluster->read([&](const placement::directory& state) {
       if (change.is(catalog_action::remove)) {
@@ -343,8 +397,7 @@ class group_changer::changes {
     if (change.is(catalog_action::place)) {
       command = placement::place_kind{group, change.asked.layout};
     } else if (change.is(catalog_action::set_quota)) {
-      command = placement::set_quota{group.substr(0, group.find(':')), change.target,
-                                     change.asked.limits};
+      command = placement::set_quota{kind_of_change(group), change.target, change.asked.limits};
     } else if (change.creates()) {
       auto voters = next_voters(std::string(codec::kind_named_by(group)));
       if (!voters) return pause(group, std::move(voters).error());
@@ -353,7 +406,7 @@ class group_changer::changes {
       command = placement::create_group{group, {id, *std::move(voters)}, change.asked.is_restored};
     }
     commit_to(group, change, "the directory has not responded");
-    ++in_flight_;
+    active_.add(kind_of_change(group));
     const auto report = [inbox = inbox_, group](const error& why) {
       inbox.post([&](events& mail) { mail.progressed.push_back({group, why}); });
     };
@@ -367,8 +420,8 @@ class group_changer::changes {
   }
 
   void take(const events::progress& progress) {
-    --in_flight_;
     const auto& [group, why, is_final] = progress;
+    active_.remove(kind_of_change(group));
     if (is_final) return end(group, why);
     if (why.code != error_code::ok) {
       if (why.code == error_code::refused) spare_voters_.clear();  // a node may have left
@@ -389,7 +442,7 @@ class group_changer::changes {
   void await_leader(const std::string& group, group_change& change) {
     commit_to(group, change, no_leader_yet);
     change.was_created = true;
-    ++in_flight_;
+    active_.add(kind_of_change(group));
     backend_->barrier(
         group, 2 * facts().election_timeout(), [inbox = inbox_, group](const result& r) {
           events::progress progress{group, {}, r || r.error().code == error_code::unknown_group};
@@ -405,7 +458,7 @@ class group_changer::changes {
   /// Not needed for safety, so it may fail. It lets a caller go to any node next, and find the
   /// group gone or the quota in force.
   void await_nodes(std::vector<std::string> groups) {
-    in_flight_ += groups.size();
+    for (const auto& group : groups) active_.add(kind_of_change(group));
     ask_all(*others_, facts().self, asked_nodes::connected, settled_part, {},
             facts().election_timeout(),
             [inbox = inbox_, groups = std::move(groups)](const node_replies& /*ignored*/) {
@@ -502,10 +555,11 @@ class group_changer::changes {
 
   clock::time_point now_;
   std::map<std::string, std::list<group_change>> by_group_;
-  std::deque<std::string> ready_;
+  std::map<std::string, std::deque<std::string>> ready_;  ///< by kind; none is empty
+  std::string last_kind_;                                 ///< that has had a turn
   std::vector<std::string> paused_;
   std::vector<std::string> reading_;
-  std::size_t in_flight_ = 0;
+  kind_shares active_;  ///< in `reading_`, or with a request in flight
   clock::time_point resume_at_ = never;
   clock::time_point expiry_at_ = never;
 
@@ -528,6 +582,7 @@ group_changer::group_changer(cluster_parts node, std::shared_ptr<local_backend> 
     : node_(std::move(node)),
       backend_(std::move(backend)),
       others_(std::move(others)),
+      places_(std::make_shared<places>()),
       inbox_(std::make_unique<actors::inbox<events>>(loop_)) {}
 
 group_changer::~group_changer() {
@@ -564,13 +619,15 @@ void group_changer::ask(const codec::catalog_request& request, std::chrono::mill
   static const auto stopping =
       std::make_shared<const error>(error{error_code::shutting_down, "the node is stopping", {}});
   auto why = check_catalog_request(request);
-  if (why.code == error_code::ok && places_.use_count() > group_changes_max) {
-    why = {error_code::overloaded, "a node makes at most 16,384 changes of groups at once", {}};
-  }
   if (why.code != error_code::ok) return done(raft::unexpected(std::move(why)));
   if (!codec::is_change(request.action)) return read(request, timeout, std::move(done));
+  const auto place = places_->take(kind_of_change(request.name));
+  if (!place) {
+    why = {error_code::overloaded, "a node makes at most 16,384 changes of groups at once", {}};
+    return done(raft::unexpected(std::move(why)));
+  }
   const change_waiter waiter{deadline_after(clock::now(), timeout),
-                             std::make_shared<actors::promise>(std::move(done), stopping), places_};
+                             std::make_shared<actors::promise>(std::move(done), stopping), place};
   inbox_->post([&](events& mail) { mail.added.push_back({request, waiter}); });
 }
 

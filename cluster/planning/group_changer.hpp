@@ -8,8 +8,9 @@
 //   sends    proposals and linearizable reads   to the directory
 //            barriers                           to a new group, until it has a leader
 //            `#settled`                         to all connected nodes, after removals
-//   bound    16,384 changes; more fail with overloaded. 256 are active at a time, and those of one
-//            name take turns in the order of their calls
+//   bound    16,384 changes, of which 256 are active. Beyond either number the kind that has the
+//            most gets overloaded or waits, and beyond twice as many every kind. Kinds take turns,
+//            and the changes of one name keep the order of their calls
 #pragma once
 
 #include <chrono>
@@ -55,6 +56,7 @@ class group_changer {
  private:
   struct events;
   class changes;
+  class places;
 
   void read(const codec::catalog_request& request, std::chrono::milliseconds timeout,
             completion done) const;
@@ -62,7 +64,7 @@ class group_changer {
   const cluster_parts node_;
   const std::shared_ptr<local_backend> backend_;
   const std::shared_ptr<neighbours> others_;
-  const std::shared_ptr<void> places_ = std::make_shared<char>();  ///< each request holds a copy
+  const std::shared_ptr<places> places_;
   actors::published<removal_step> before_removal_;
   actors::loop_actor loop_{"group_changer", actors::loop_actor::runs::detached};
   const std::unique_ptr<actors::inbox<events>> inbox_;

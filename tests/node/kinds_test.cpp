@@ -281,6 +281,51 @@ TEST_CASE("a factory that throws is called again, and keeps no other group waiti
   CHECK(bad.get().code == error_code::ok);
 }
 
+TEST_CASE("a processor that hangs in loaded() keeps no other group from starting") {
+  struct hanging : counter {
+    void loaded(const state_view& /*view*/) override {
+      has_begun = true;
+      released.wait();
+    }
+    std::atomic<bool> has_begun{false};
+    std::future<void> released;
+  };
+  cluster c(1, {});
+  std::promise<void> release;  // also by its destructor, before the node stops
+  const auto slow = std::make_shared<hanging>();
+  slow->released = release.get_future();
+  const auto make = [slow](const std::string& group) -> std::shared_ptr<processor> {
+    return group == "tenant:slow" ? slow : make_counter(group);
+  };
+  REQUIRE(c.at(1).add_kind("tenant", make).code == error_code::ok);
+  auto created = c.at(1).create_group("tenant:slow");
+  REQUIRE(eventually([&] { return slow->has_begun.load(); }));
+  REQUIRE(c.at(1).create_group("tenant:quick").get().code == error_code::ok);
+  CHECK(text_of(c.at(1).group("tenant:quick").propose("4").get()) == "4");
+  CHECK(c.at(1).catalog().remove_group("tenant:quick").get().code == error_code::ok);
+  release.set_value();
+  CHECK(created.get().code == error_code::ok);
+}
+
+TEST_CASE("a kind with too many creations is rejected, and keeps no other kind waiting") {
+  constexpr int changes_max = 16'384;
+  cluster c(1, {});
+  auto& only = c.at(1);
+  // None of these creations ends.
+  const auto make_none = [](const std::string& /*group*/) { return std::shared_ptr<processor>(); };
+  REQUIRE(only.add_kind("flood", make_none).code == error_code::ok);
+  REQUIRE(only.add_kind("tenant", make_counter).code == error_code::ok);
+  REQUIRE(only.create_group("tenant:first").get().code == error_code::ok);
+  for (int i = 0; i < changes_max; ++i) {
+    only.create_group("flood:" + std::to_string(i), 1h, [](const error& /*why*/) {});
+  }
+  CHECK(only.create_group("flood:more").get().code == error_code::overloaded);
+  CHECK(only.create_group("tenant:second").get().code == error_code::ok);
+  CHECK(only.catalog().remove_group("tenant:first").get().code == error_code::ok);
+  CHECK(only.list_groups("flood").get().has_value());
+  CHECK(only.create_group("flood:more").get().code == error_code::overloaded);
+}
+
 TEST_CASE("a kind's processors may be typed actors") {
   using actor = processor_actor<>;
   cluster c(1, {});

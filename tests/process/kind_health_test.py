@@ -123,12 +123,15 @@ class FactoryTest(UnrulyCase):
         wait_until(lambda: write(node, name) == 200, "a write", poll_s=POLL_S)
         wait_until(lambda: not findings(node), "no finding", poll_s=POLL_S)
         self.assertEqual(metric(node, problems), 0)
+        return node
 
     def test_a_factory_that_throws_is_named_with_its_exception(self):
         self.check_finding("tenant:throws", "the factory threw an exception: no licence")
 
     def test_a_factory_that_hangs_is_named(self):
-        self.check_finding("tenant:hangs", "the factory of tenant:hangs has not returned")
+        node = self.check_finding("tenant:hangs", "the factory of tenant:hangs has not returned")
+        self.assertRegex(node.log.read_text(errors="replace"),
+                         r"the factory of tenant:hangs took \d+ ms")
 
     def test_doctor_names_the_factory_also_when_it_examines_the_nodes_itself(self):
         cluster = self.start_unruly(1)
