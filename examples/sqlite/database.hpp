@@ -7,9 +7,14 @@
 #include <initializer_list>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <troupe/processor.hpp>
 
 #include "page_file.hpp"
+
+// A command that begins with this comment is accepted at a size quota and on a full disk. The text
+// cannot prove that it only deletes, as a trigger may write, so it is rejected if the state grows.
+inline constexpr std::string_view shrink_mark = "/* shrink */";
 
 // Lives for one command or query, so it caches nothing that Troupe may undo or replace.
 class connection {
@@ -24,8 +29,10 @@ class connection {
     }
     sqlite3_file* file = nullptr;
     sqlite3_file_control(db_, "main", SQLITE_FCNTL_FILE_POINTER, static_cast<void*>(&file));
-    page_file::of(file).view = &view;
-    page_file::of(file).batch = batch;
+    file_ = &page_file::of(file);
+    file_->view = &view;
+    file_->batch = batch;
+    file_->changes = &changes_;
   }
   ~connection() { sqlite3_close(db_); }
   connection(const connection&) = delete;
@@ -44,7 +51,12 @@ class connection {
     if (!done.success) return done;
     sqlite3_set_authorizer(db_, nullptr, nullptr);
     const auto committed = execute("commit");
-    return committed.success ? done : committed;
+    if (!committed.success) return committed;
+    file_->erase_free_pages();
+    if (sql.starts_with(shrink_mark) && changes_.added_pages > 0) {
+      return troupe::reply::refused("it is marked with /* shrink */, but makes the database grow");
+    }
+    return done;
   }
 
  private:
@@ -135,6 +147,8 @@ class connection {
 
   sqlite_call& call_ = sqlite_call::current();
   sqlite3* db_ = nullptr;
+  page_file* file_ = nullptr;
+  page_changes changes_;
 };
 
 class database : public troupe::processor {
@@ -146,6 +160,7 @@ class database : public troupe::processor {
     return connection(view, nullptr).run(std::string(sql));
   }
   bool query_may_scan(std::string_view) const override { return true; }
+  bool frees_space(std::string_view sql) const override { return sql.starts_with(shrink_mark); }
 };
 
 inline std::shared_ptr<troupe::processor> make_database(const std::string&) {

@@ -86,6 +86,39 @@ TEST_CASE("a command or query that writes, holds or returns too much is rejected
   CHECK(replica.apply("insert into copy select * from photo").success);
 }
 
+TEST_CASE("deleting shrinks the state, and a command that is marked to shrink it cannot grow it") {
+  database tested;
+  troupe::test_replica replica(tested);
+  const std::string add_photos =
+      "with recursive r(n) as (select 1 union all select n + 1 from r limit 100)"
+      "insert into photo select zeroblob(100000) from r;";
+  REQUIRE(replica.apply("create table photo(data); create table bin(data);" + add_photos).success);
+  const auto full = replica.keys().size();
+  CHECK_FALSE(tested.frees_space("delete from photo"));
+  CHECK(tested.frees_space("/* shrink */ delete from photo"));
+
+  REQUIRE(replica.apply("/* shrink */ delete from photo where rowid <= 50").success);
+  CHECK(replica.keys().size() < full * 51 / 100);
+  REQUIRE(replica
+              .apply("create trigger keeps after delete on photo"
+                     "  begin insert into bin values(zeroblob(200000)); end")
+              .success);
+  const auto pages = replica.keys();
+  for (const std::string sql : {"insert into bin values(zeroblob(5000))", "create table more(a)",
+                                "delete from photo where rowid = 51"}) {
+    CAPTURE(sql);
+    CHECK_FALSE(replica.apply("/* shrink */" + sql).success);
+    CHECK((replica.keys() == pages));
+  }
+
+  REQUIRE(replica.apply("drop trigger keeps;" + add_photos).success);
+  CHECK(replica.query("select sum(length(data)) from photo; pragma integrity_check").data ==
+        "15000000\nok\n");
+  REQUIRE(replica.apply("drop table photo").success);
+  CHECK(replica.keys().size() < 10);
+  CHECK(replica.query("pragma integrity_check").data == "ok\n");
+}
+
 TEST_CASE("the replicas have the same pages after crashes and partitions") {
   troupe::testing::simulation cluster(make_database, "db:acme", {.nodes = 5, .replicas = 3});
   REQUIRE(cluster.propose("create table t(n primary key, text); create index i on t(text)"));

@@ -10,6 +10,7 @@
 
 int main(int argc, char** argv) {
   troupe::server server(troupe::without_nacos);
-  server.add_kind("db", make_database, troupe::text_form{.help = "SQL"});
+  server.add_kind("db", make_database,
+                  troupe::text_form{.help = "SQL; begin with /* shrink */ to delete when full"});
   return server.run(argc, argv);
 }

@@ -89,6 +89,24 @@ class space_check {
     return true;
   }
 
+  /// Whether a follower can store a whole message as if all of it were a deletion.
+  [[nodiscard]] bool has_space_to_unblock(std::uint64_t bytes) const {
+    return room_.can_delete() &&
+           actors::judge_deletion(space_, growth_, bytes) == growth_verdict::goes_on;
+  }
+
+  /// Near the reserve, the expiries of a stopped group pass until they have made it grow. The first
+  /// waits for the group's earlier writes, which would otherwise count against it.
+  [[nodiscard]] bool excuses_expiry() {
+    const auto reserve = actors::disk_room::reserve_of(space_);
+    const bool is_near = space_.free_bytes < reserve + (reserve / 4) + growth_.recent_bytes;
+    if (!is_near || !growth_.is_stopped || replica_.spec.gate) return true;
+    if (growth_.excused_bytes > 0) return growth_.excused_growth_bytes <= reserve / 16;
+    if (growth_.recent_bytes > reserve / 64) return false;
+    room_.growth.excuse(replica_.spec.id, 1);
+    return true;
+  }
+
   void take(std::uint64_t bytes) { taken_bytes_ += bytes; }
 
  private:
@@ -99,6 +117,17 @@ class space_check {
   actors::group_growth growth_;
   std::uint64_t taken_bytes_ = 0;
 };
+
+/// Whether a deletion waits for this follower, together with commands that no majority has stored.
+/// If the followers dropped those, the deletion could never commit.
+bool holds_up_deletion(const replica_parts& replica, const raft::append_request& append) {
+  if (append.commit > append.previous_index) return false;
+  return std::ranges::any_of(append.entries, [&](const raft::entry_ptr& e) {
+    return is_command(e->type) && raft::any_command(*e, [&](std::string_view command) {
+             return use_of(replica, e->data.part(command), e->type) != space_use::grows;
+           });
+  });
+}
 
 /// A learner only drops the entries, because the group does not depend on it.
 raft::node_id voter_that_stops(const replica_parts& replica) {
@@ -168,8 +197,9 @@ void reject_if_disk_is_full(const replica_parts& replica, std::vector<propose_re
 }
 
 bool has_space_to_expire(const replica_parts& replica) {
-  return !replica.node.room->is_short() ||
-         space_check(replica, growth_verdict::stopped).excuses(space_use::finishes_deletion, 0);
+  space_check disk(replica, growth_verdict::stopped);
+  return (!replica.node.room->is_short() || disk.excuses(space_use::finishes_deletion, 0)) &&
+         disk.excuses_expiry();
 }
 
 bool lacks_space_for(const replica_parts& replica, const raft::message& message) {
@@ -189,7 +219,10 @@ bool lacks_space_for(const replica_parts& replica, const raft::message& message)
   const bool drops =
       is_spent || (disk.stops(bytes) &&
                    codec::supports(replica.facts().nodes->agreed(), codec::feature::growth_stops));
-  if (drops && std::ranges::any_of(append->entries, needs_space)) return true;
+  if (drops && std::ranges::any_of(append->entries, needs_space) &&
+      !(disk.has_space_to_unblock(bytes) && holds_up_deletion(replica, *append))) {
+    return true;
+  }
   count_growth(replica, bytes, 0, disk.now());
   return false;
 }

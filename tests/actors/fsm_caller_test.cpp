@@ -418,6 +418,37 @@ TEST_CASE("the processor learns of an election only after an entry of its term i
   CHECK(r.processor->leaderships == std::vector{raft::term{2}, raft::term{4}});
 }
 
+TEST_CASE("a new leader takes the next deadline only after an entry of its term is applied") {
+  using namespace actors;
+  std::vector<bool> has_next_due;
+  caller_rig r;
+  const auto member = r.t.keep(r.t.system->spawn([&]() -> member_actor::behavior_type {
+    return {[&](const applied& batch) { has_next_due.push_back(batch.has_next_due); },
+            [](const peer_messages&) {},
+            [](const log_stable&) {},
+            [](const fetched&) {},
+            [](const reconfigured&) {},
+            [](const exported&) {},
+            [](const snapshot_sent&) {},
+            [](const installed&) {},
+            [](const log_compacted&) {},
+            [](due) {},
+            [](const peer_lost&) {},
+            [](const level_agreed&) {}};
+  }));
+  r.caller = r.t.keep(spawn_fsm_caller(
+      *r.t.system, {member, r.processor_actor, *r.t.ticker, r.monitored, [](const auto&) {}}));
+  actors::leadership elected;
+  elected.state.term = raft::term{2};
+  elected.state.is_leader = true;
+  actors::send(*r.caller, std::move(elected));
+  r.commit(1, 1, 2);  // a former leader's expiry may follow these
+  r.t.run();
+  r.commit(2, 3, 1);
+  r.t.run();
+  CHECK(has_next_due == std::vector{false, true});
+}
+
 TEST_CASE("a command is skipped when the decision is committed behind it") {
   caller_rig r;
   auto skip = std::make_shared<raft::entry>(

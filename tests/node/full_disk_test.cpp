@@ -96,6 +96,18 @@ struct tight_group : scripted_group {
     t.run();
     return entries_written() > before;
   }
+  /// Whether the follower stores two commands in one message, of which `committed` are.
+  bool stores_both(const std::string& first, const std::string& second, std::uint64_t committed) {
+    const auto before = entries_written();
+    raft::append_request a;
+    a.previous_index = raft::log_index{before};
+    a.previous_term = raft::term{before > 0 ? 5U : 0U};
+    a.commit = raft::log_index{before + committed};
+    a.entries = {make_entry(5, before + 1, first), make_entry(5, before + 2, second)};
+    from(2, raft::term{5}, a);
+    t.run();
+    return entries_written() == before + 2;
+  }
   void leave(std::uint64_t free_mib) { node.room->note({free_mib * mib, disk}, t.now()); }
   /// The number of entries that node 1 has written to its log so far.
   std::size_t entries_written() {
@@ -202,6 +214,18 @@ TEST_CASE(
   CHECK_FALSE(g.stores(stamped(stamped_kind::expiry), entry_type::timed));
   CHECK(g.stores("delete"));
   CHECK(g.fatal.empty());
+}
+
+TEST_CASE("a follower with a full disk stores the uncommitted commands around a deletion") {
+  tight_group g;
+  g.start_deleter();
+  g.leave(100);
+  CHECK_FALSE(g.stores_both("put", "put", 0));
+  CHECK_FALSE(g.stores_both("put", "delete", 1));  // the majority goes on without it
+  CHECK(g.stores_both("put", "delete", 0));
+  CHECK(g.stores_both("delete", "put", 0));
+  g.leave(50);
+  CHECK_FALSE(g.stores_both("put", "delete", 0));
 }
 
 TEST_CASE("a leader accepts only deletions while its disk or another voter's stops the group") {

@@ -251,6 +251,30 @@ class NoisyTenantTest(unittest.TestCase):
         self.assertEqual(self.write("first", b"note").status, 507)
         self.assertEqual(self.write("quiet", b"note").status, 200)
 
+    def test_a_deletion_commits_behind_a_write_that_two_full_followers_have_dropped(self):
+        self.start(3, small=2)
+        self.cluster.transfer("records:first", self.asked)
+
+        def is_dropped():
+            for node in self.cluster.nodes[:2]:
+                leave_free(node, RESERVE * 7 // 16)
+            path = "/admin/v1/groups/records:first/command?timeout_ms=1000"
+            return request(self.asked, "POST", path, b"note").status == 504
+
+        wait_until(is_dropped, "a write that no follower stores")
+        self.assertEqual(self.write("first", b"clear").status, 200)
+
+    def test_expiries_that_write_end_before_the_reserve_and_a_deletion_still_passes(self):
+        self.start(1, small=1)
+        with self.quiet_tenant():
+            self.assertEqual(self.write("first", b"hoard" + os.urandom(1 << 18)).status, 200)
+            wait_until(lambda: free_bytes(self.tight) < RESERVE * 11 // 8, "a nearly full disk")
+            for _ in range(1000):
+                self.assertEqual(self.write("second", b"note").status, 200)
+        self.assertEqual(self.stopped(), ["records:first"])
+        self.assertEqual(self.write("first", b"clear").status, 200)
+        self.await_writes("first")
+
     def test_records_expire_on_full_disks_and_writes_resume(self):
         self.start(3, small=3)
         self.flood("first")

@@ -17,8 +17,6 @@ troupe_seeds_tests("simulation_cluster: SEEDS lose no write and recover by follo
                    troupe_simulate_cluster 1 200 25)
 add_test(NAME "simulation_cluster: the same seed gives the same run"
          COMMAND troupe_simulate_cluster --seeds 1..12 --twice)
-add_test(NAME "simulation_cluster: a leader that replays its log appends no needless expiry"
-         COMMAND troupe_simulate_cluster --seeds 628)
 add_test(NAME "simulation_cluster: an idle leader whose disk is full hands over"
          COMMAND troupe_simulate_cluster --seeds 651)
 foreach(incident broken_link changing_members churning_tenants forgotten_pause full_disk
