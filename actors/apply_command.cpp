@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <exception>
+#include <new>
 #include <optional>
 #include <typeinfo>
 
@@ -13,6 +14,7 @@
 #include "codec/time_stamp.hpp"
 #include "persistence/apply_records.hpp"
 #include "persistence/group_agreement.hpp"
+#include "persistence/memory_share.hpp"
 #include "persistence/sessions.hpp"
 #include "persistence/shortage.hpp"
 
@@ -136,6 +138,15 @@ reply decide_stamped(const command& c, persistence::state_write& write,
                 stamped->kind == codec::stamped_kind::session_command, write, apply);
 }
 
+/// The command's own allocations have been freed by now. If memory is still short, the command may
+/// be as small as any other.
+std::string describe_shortage(const std::exception& e, raft::log_index index) {
+  if (dynamic_cast<const std::bad_alloc*>(&e) != nullptr && persistence::is_batch_memory_free()) {
+    return "it needs more than " + std::string(persistence::batch_share_mark);
+  }
+  return "entry " + to_string(index) + ": " + e.what();
+}
+
 }  // namespace
 
 reply apply_command(const logged_command& c, persistence::state_write& write,
@@ -150,8 +161,7 @@ reply apply_command(const logged_command& c, persistence::state_write& write,
     if (!persistence::is_shortage(e)) throw;
     // Other replicas may well apply it: whatever we answered now, they would disagree.
     if (write.read_status().ok()) {
-      write.fail(
-          {persistence::status_code::lacking, "entry " + to_string(c.index) + ": " + e.what()});
+      write.fail({persistence::status_code::lacking, describe_shortage(e, c.index)});
     }
   }
   return reply::refused("not applied yet");

@@ -10,6 +10,7 @@
 #include "actors/applying/late_apply.hpp"
 #include "actors/direct.hpp"
 #include "actors/logging.hpp"
+#include "persistence/memory_share.hpp"
 #include "persistence/remedy.hpp"
 #include "persistence/shortage.hpp"
 #include "raft/bundle.hpp"
@@ -218,6 +219,7 @@ void try_again_after(self_pointer self, clock::duration pause) {
 
 std::string lacked(const persistence::status& why) {
   if (why.code() == persistence::status_code::held) return "a compatible program: " + why.message();
+  if (why.message().contains(persistence::batch_share_mark)) return "memory: " + why.message();
   return why.code() == persistence::status_code::no_space ? "disk space" : "memory or open files";
 }
 

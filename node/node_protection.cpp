@@ -158,14 +158,7 @@ void node_protection::proved(raft::node_id peer, codec::group_level its_cluster_
     proved_.insert(peer);
     peers_level_ = std::max(peers_level_, its_cluster_level);
   }
-  // A peer also counts as unreachable while its first handshake is merely slow, and it must not be
-  // locked out for that. If it is really down, its link's next failed attempt calls review().
-  const auto reaches = nodes_->reaches(peer_table::clock::now());
-  const auto members = nodes_->remembered();
-  const bool may_be_down = std::ranges::any_of(reaches, [&](const auto& one) {
-    return one.first != peer && one.second == reach::unreachable && members.contains(one.first);
-  });
-  if (!may_be_down) review();
+  review();
 }
 
 /// An empty node can forward requests before its own groups have reached the cluster's level.

@@ -1,10 +1,19 @@
 #include "persistence/memory_share.hpp"
 
+#include <sys/mman.h>
 #include <sys/resource.h>
 
 #include <algorithm>
 #include <fstream>
 #include <limits>
+#include <new>
+
+// jemalloc's. Their addresses are null in a program that has another allocator.
+extern "C" {
+[[gnu::weak]] extern const char* malloc_conf;
+[[gnu::weak]] int mallctl(const char* name, void* old_value, std::size_t* old_size, void* new_value,
+                          std::size_t new_size);
+}
 
 namespace troupe::persistence {
 namespace {
@@ -74,6 +83,39 @@ std::uint64_t limit_of_address_space() {
 
 }  // namespace
 
+// By default jemalloc keeps freed address space for the arena that has used it, because unmapping
+// can split a large heap into more than vm.max_map_count mappings. But under `ulimit -v` or `-d`,
+// one thread that reaches the limit then starves the others permanently.
+//
+// The option must be set before the first malloc(), which precedes all constructors.
+// Only two kinds of code run earlier: .preinit_array, which a shared library cannot have, and the
+// resolver of an indirect function. A sanitizer is not ready then, and replaces jemalloc anyway.
+#if !__has_feature(address_sanitizer) && !__has_feature(thread_sanitizer) && \
+    !__has_feature(coverage_sanitizer)
+static void allocator_is_configured() {}
+
+extern "C" {
+/// Runs while the loader relocates this program, so it must not call through the PLT.
+[[gnu::visibility("hidden")]] decltype(&allocator_is_configured) troupe_configure_allocator() {
+  if (&malloc_conf == nullptr || malloc_conf != nullptr) return allocator_is_configured;
+  auto* const volatile get_limit = &::getrlimit;
+  rlimit limit{};
+  if ((get_limit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) ||
+      (get_limit(RLIMIT_DATA, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY)) {
+    malloc_conf = "retain:false";
+  }
+  return allocator_is_configured;
+}
+}
+
+[[gnu::ifunc("troupe_configure_allocator")]] static void configure_allocator();
+
+/// The loader runs the resolver only if the function is used.
+[[gnu::constructor]] static void use_allocator_resolver() {
+  configure_allocator();
+}
+#endif
+
 std::uint64_t memory_limit(const std::string& root) {
   const auto least =
       std::min({memory_of_machine(root), limit_of_groups(root), limit_of_address_space()});
@@ -89,6 +131,20 @@ std::uint64_t client_memory_share(const std::string& root) {
 std::uint64_t batch_memory_share() {
   const auto all = memory_limit();
   return all == 0 ? unlimited : all / 4;
+}
+
+bool is_batch_memory_free() {
+  constexpr const char* purge_all_arenas = "arena.4096.purge";
+  if (&mallctl != nullptr) mallctl(purge_all_arenas, nullptr, nullptr, nullptr, 0);
+  try {
+    // A mapping is subject to every limit that fails an allocation. Its pages are never touched.
+    const auto bytes = batch_memory_share();
+    void* const mapped =
+        ::mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    return mapped != MAP_FAILED && ::munmap(mapped, bytes) == 0;
+  } catch (const std::bad_alloc&) {
+    return false;
+  }
 }
 
 }  // namespace troupe::persistence

@@ -1,9 +1,10 @@
 // memory_share: the memory available to this process, from the machine's size and any container
-// limit, and the shares of its largest uses. Independent of actual usage.
+// limit, and the shares of its largest uses. It also adapts jemalloc to a limited address space.
 #pragma once
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 namespace troupe::persistence {
 
@@ -18,5 +19,12 @@ std::uint64_t client_memory_share(const std::string& root = "");
 /// For the writes of one batch of commands: 25% of the limit, because storing them takes two more
 /// copies. No limit if that is unknown.
 std::uint64_t batch_memory_share();
+
+/// Whether that much can be allocated now. First returns what has been freed to the system.
+bool is_batch_memory_free();
+
+/// A failure's message has this only if its command needs more than that share, and so is not the
+/// victim of a shortage on the whole node. Health checks look for it, also in other nodes' reports.
+inline constexpr std::string_view batch_share_mark = "25% of this node's memory";
 
 }  // namespace troupe::persistence

@@ -112,6 +112,7 @@ monitored_write::monitored_write(std::shared_ptr<monitored_state> state)
 
 /// Real exhaustion would fail the allocations of all other groups too, or make the kernel kill the
 /// process. The limit differs between nodes, so it holds the entry and does not reject it.
+/// A node of 0.6.0 has no such limit, and may have acknowledged any entry below feature level 8.
 void monitored_write::count_memory(std::size_t bytes) {
   constexpr std::uint64_t bookkeeping_bytes = 64;
   static std::atomic<std::uint64_t> bytes_max{1U << 20U};
@@ -120,10 +121,14 @@ void monitored_write::count_memory(std::size_t bytes) {
   const auto share = persistence::batch_memory_share();  // a container may have grown meanwhile
   bytes_max = share;
   if (bytes_ <= share) return;
+  if (!codec::supports(monitor().facts().level, codec::feature::quotas)) {
+    bytes_ = 0;
+    return;
+  }
   // The batch fails even if the processor catches the exception.
-  stored_->fail(
-      {persistence::status_code::lacking, "its writes need over " + std::to_string(share >> 20U) +
-                                              " MiB, which is 25% of this node's memory"});
+  stored_->fail({persistence::status_code::lacking,
+                 "its writes need over " + std::to_string(share >> 20U) + " MiB, which is " +
+                     std::string(persistence::batch_share_mark)});
   throw std::bad_alloc();
 }
 

@@ -40,6 +40,7 @@ struct peer_exchange {
 
   reach outcome = reach::untried;
   clock::time_point outcome_at;
+  bool is_given_up = false;  ///< see give_up_on_handshakes()
   bool is_asked = false;
   clock::time_point ask_at;
   clock::time_point retry_at;
@@ -154,8 +155,10 @@ class keeper {
   }
 
   void follow_links(clock::time_point now) {
-    for (const auto& [id, outcome] : table().reaches(now)) {
+    for (auto [id, outcome] : table().reaches(now)) {
       auto& peer = exchange_of(id);
+      peer.is_given_up = peer.is_given_up && outcome == reach::untried;
+      if (peer.is_given_up) outcome = reach::unreachable;
       if (std::exchange(peer.outcome, outcome) == outcome) continue;
       has_changed_ = true;
       peer.outcome_at = now;
@@ -172,18 +175,19 @@ class keeper {
   }
 
   /// A host that is switched off must not delay an election. A new cluster waits for the dialer's
-  /// own limit instead, as it may skip the peer. Returns when to look again.
+  /// own limit instead, as it may skip the peer. The peer table keeps `untried`, because
+  /// node_protection would lock out a peer that is only slow. Returns when to look again.
   clock::time_point give_up_on_handshakes(clock::time_point now) {
     auto next = clock::time_point::max();
     if (stored_.groups.empty()) return next;
     follow_links(now);
-    for (const auto& [id, peer] : peers_) {
+    for (auto& [id, peer] : peers_) {
       if (peer.outcome != reach::untried || !table().contains(id)) continue;
       const auto limit = peer.outcome_at + (timeout() / handshakes_per_timeout);
       if (now < limit) {
         next = std::min(next, limit);
       } else {
-        table().reached(id, reach::unreachable);
+        peer.is_given_up = true;
       }
     }
     return next;

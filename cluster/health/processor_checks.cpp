@@ -6,6 +6,7 @@
 #include "cluster/health/checks.hpp"
 #include "codec/short_listing.hpp"
 #include "groups/group_problem.hpp"
+#include "persistence/memory_share.hpp"
 
 namespace troupe::health {
 namespace {
@@ -15,6 +16,7 @@ struct shared_problem : replica_problem {
   std::string group;
   std::string app;
   node_set nodes{};
+  node_set short_nodes{};  ///< those that may be short of memory for any command
 };
 
 /// The nodes that reported, and whose programs have, or do not have, a processor for the group.
@@ -70,7 +72,12 @@ bool is_about_one_command(const replica_problem& p) {
   return p.kind == "suspended" || p.kind == "out_of_memory";
 }
 
-/// An entry that some replica has applied cannot be skipped.
+bool may_be_node_wide(const replica_problem& p) {
+  return p.kind == "out_of_memory" && !condition_of(p).contains(persistence::batch_share_mark);
+}
+
+/// An entry that some replica has applied cannot be skipped, and one that a node may apply once its
+/// shortage ends should not be.
 remedy remedy_for_command(const shared_problem& p, const cluster_picture& cluster) {
   remedy fix;
   const auto* with =
@@ -80,6 +87,12 @@ remedy remedy_for_command(const shared_problem& p, const cluster_picture& cluste
     const auto* replica = lookup(node->replicas, p.group);
     if (replica == nullptr || p.nodes.contains(node->id) || replica->applied < p.index) continue;
     return fix.say("; " + node_name(node->id) + " has applied the entry, so it cannot be skipped");
+  }
+  if (!p.short_nodes.empty()) {
+    return fix.say(
+        "; the command may not be the cause, so look for what else uses up the memory or open "
+        "files of " +
+        node_names(p.short_nodes));
   }
   if (const auto unknown = unexamined_members(cluster); !unknown.empty()) {
     return start_first(fix.say("; before skipping the entry, "), unknown);
@@ -210,6 +223,7 @@ void check_problems(const cluster_picture& cluster, findings& out) {
               {is_whole_app ? replica.app : name, problem.kind, entry},
               shared_problem{problem, is_whole_app ? std::string() : name, replica.app});
           at.first->second.nodes.insert(node->id);
+          if (may_be_node_wide(problem)) at.first->second.short_nodes.insert(node->id);
         }
       }
     }

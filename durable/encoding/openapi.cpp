@@ -411,7 +411,7 @@ void allow_waiting(document& status) {
   status["parameters"].push_back(
       parameter("Prefer", "header",
                 "wait=SECONDS holds the query until the run has completed or failed, for at most "
-                "60 s. Check the phase in the response.",
+                "50 s. Check the phase in the response.",
                 {{"type", "string"}, {"pattern", "^wait=[0-9]+$"}}));
 }
 

@@ -3,6 +3,7 @@
 #include <string_view>
 
 #include "groups/tables/local_groups.hpp"
+#include "persistence/memory_share.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -58,14 +59,23 @@ std::string skip_command(const std::string& group, actors::entry_id at) {
          to_string(at.term);
 }
 
+std::string memory_advice(const std::string& group, const actors::held_entry& held) {
+  if (held.is_halted) {
+    return ", and an unfinished skip has stopped its retries. Restart the node to try again, or "
+           "finish the skip: " +
+           skip_command(group, held.at);
+  }
+  if (!held.lacks.contains(persistence::batch_share_mark)) {
+    return ". The whole node may be short of them. Free some, or restart the node with more";
+  }
+  return ". Restart a node with more memory to keep the write, or give it up on every replica: " +
+         skip_command(group, held.at);
+}
+
 group_problem memory_problem(const std::string& group, const actors::held_entry& held) {
-  const auto* fix = held.is_halted
-                        ? ", and an unfinished skip has stopped its retries. Restart the node to "
-                          "try again, or finish the skip: "
-                        : ". Give a node more of them, or skip the entry on every replica: ";
   return {problem_kind::out_of_memory,
           "entry " + to_string(held.at.index) + " of term " + to_string(held.at.term) +
-              " keeps running out of " + held.lacks + fix + skip_command(group, held.at),
+              " keeps running out of " + held.lacks + memory_advice(group, held),
           held.at.index, held.at.term};
 }
 

@@ -36,7 +36,7 @@ class run_waiter : public std::enable_shared_from_this<run_waiter> {
         app_(std::move(app)),
         status_(std::move(status)),
         options_(options),
-        wait_end_(clock::now() + std::min<std::chrono::milliseconds>(wait, wait_max)),
+        wait_end_(clock::now() + wait),
         door_(door),
         done_(std::move(done)) {}
 
@@ -143,7 +143,7 @@ or_refusal<std::optional<std::chrono::seconds>> read_run_wait(const request& r) 
   if (text->empty() || text->find_first_not_of("0123456789") != std::string_view::npos) {
     return malformed_part("Prefer: wait is not a whole number of seconds");
   }
-  constexpr std::uint64_t seconds_max = durable::poll_wait_ms_max / 1'000;
+  constexpr std::uint64_t seconds_max = wait_max / std::chrono::seconds{1};
   return std::optional(
       std::chrono::seconds(parse_number(*text, 0, seconds_max).value_or(seconds_max)));
 }

@@ -144,8 +144,8 @@ TEST_CASE("a node out of memory reports the group and entry, and later converges
   processors[poor]->has_memory = false;
   const auto second = leading.group("counter").propose("2").get();
   REQUIRE(text_of(second) == "3");
-  const auto expected =
-      "counter: entry " + to_string(second->index) + " waits for memory or open files";
+  const auto expected = "counter: entry " + to_string(second->index) +
+                        " waits for memory: it needs more than 25% of this node's memory";
   CHECK(eventually([&] { return cluster::reasons_of(follower) == std::vector{expected}; }));
   REQUIRE(text_of(leading.group("counter").propose("3").get()) == "6");
 

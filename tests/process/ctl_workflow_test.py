@@ -99,7 +99,7 @@ class WorkflowCommandsTest(unittest.TestCase):
                 wait_until(lambda: waiting in scraped(node), "the poll")
                 for command, *more in then:
                     self.workflow(command, key, *more)
-                self.assertEqual(held.result().headers["Preference-Applied"], "wait=60")
+                self.assertEqual(held.result().headers["Preference-Applied"], "wait=50")
                 return held.result().json()
 
         ended = wait_for("w", ["start", '{"item":"cup"}'], ["signal", "approve", '{"by":"ann"}'])

@@ -3,6 +3,7 @@
 import pathlib
 import re
 import resource
+import shutil
 import unittest
 
 from actor_routes_test import request
@@ -10,12 +11,19 @@ from cluster import Cluster
 from ctl import ctl
 from kind_health_test import POLL_S, findings, write
 from kinds_test import GROUPS, KindsCase
+from levels import HELD
 from metrics_test import metric
 from programs import program
 from waiting import wait_until
 
 ADDRESS_SPACE = 2 << 30
 FLOOD = "write 600 MiB"  # over 25% of that
+LIMITED = ("prlimit", f"--as={ADDRESS_SPACE}:unlimited")
+
+
+def mapped_bytes(node):
+    status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
+    return int(re.search(r"VmSize:\s+(\d+) kB", status)[1]) << 10
 
 
 class OutOfMemoryTest(KindsCase):
@@ -30,8 +38,7 @@ class OutOfMemoryTest(KindsCase):
         cluster = self.enterContext(Cluster(size))
         for node in cluster.nodes:
             node.program = program("unruly_kind")
-            node.prefix = [*node.prefix, "env", "MALLOC_CONF=retain:false",
-                           "prlimit", f"--as={ADDRESS_SPACE}:unlimited"]
+            node.prefix = [*node.prefix, *LIMITED]
         cluster.start()
         for name in ("tenant:noisy", "tenant:quiet"):
             self.ctl(cluster, "group", "create", name)
@@ -66,9 +73,67 @@ class OutOfMemoryTest(KindsCase):
         self.ctl(cluster, *skip)
         self.assert_recovers(cluster)
         for node in cluster.nodes:
-            status = pathlib.Path(f"/proc/{node.process.pid}/status").read_text()
-            mapped = int(re.search(r"VmSize:\s+(\d+) kB", status)[1]) << 10
-            self.assertLess(mapped, ADDRESS_SPACE * 0.75)
+            self.assertLess(mapped_bytes(node), ADDRESS_SPACE * 0.75)
+
+    def test_address_space_that_was_exhausted_in_small_blocks_is_given_back_too(self):
+        cluster, skip = self.start_flooded(1, "allocate 4 GiB in small blocks")
+        self.ctl(cluster, *skip)
+        self.assert_recovers(cluster)
+        self.assertLess(mapped_bytes(cluster.nodes[0]), ADDRESS_SPACE * 0.75)
+
+    def start_alone(self, flags=()):
+        cluster = self.enterContext(Cluster(1, flags))
+        cluster.nodes[0].program = program("unruly_kind")
+        cluster.start()
+        self.ctl(cluster, "group", "create", "tenant:a")
+        return cluster, cluster.nodes[0]
+
+    def test_no_skip_is_advised_while_the_whole_node_is_short_of_memory(self):
+        cluster, node = self.start_alone()
+        # 25% of this limit is more than the command needs, and more than is free.
+        spare = 300 << 20
+        limit = mapped_bytes(node) + spare
+        self.assertGreater(limit / 4, spare)
+        resource.prlimit(node.process.pid, resource.RLIMIT_AS, (limit, resource.RLIM_INFINITY))
+        request(node, "POST", GROUPS + "tenant:a/command?timeout_ms=500", "map 400 MiB")
+        wait_until(lambda: any(each["kind"] == "out_of_memory" for each in findings(node)),
+                   "a finding", poll_s=POLL_S)
+        for args in (["doctor"], ["group", "show", "tenant:a"]):
+            shown = ctl(cluster.endpoints(), *args).stdout.decode()
+            self.assertIn("keeps running out of memory", shown)
+            self.assertNotIn("group skip", shown)
+        resource.prlimit(node.process.pid, resource.RLIMIT_AS, (resource.RLIM_INFINITY,) * 2)
+        wait_until(lambda: write(node, "tenant:a") == 200, "a write", poll_s=POLL_S)
+
+    def replay_on_a_small_machine(self, flags=()):
+        """The node must apply an acknowledged write of 30% of its memory again."""
+        cluster, node = self.start_alone(flags)
+        written = request(node, "POST", GROUPS + "tenant:a/command?timeout_ms=30000",
+                          "write 60 MiB")
+        self.assertEqual(written.status, 200)
+        node.kill()
+        shutil.rmtree(node.data / "state")
+        meminfo = node.directory / "meminfo"
+        meminfo.write_text(f"MemTotal: {200 << 10} kB\n")
+        node.prefix = ["unshare", "--map-root-user", "--mount", "sh", "-c",
+                       'mount --bind "$0" /proc/meminfo && exec "$@"', str(meminfo)]
+        cluster.start()
+        return cluster
+
+    def test_a_large_write_that_the_previous_release_may_have_acknowledged_is_not_held(self):
+        self.assert_recovers(self.replay_on_a_small_machine(HELD))
+
+    def test_a_large_write_that_is_held_after_a_restart_is_kept_by_the_advised_memory(self):
+        cluster = self.replay_on_a_small_machine()
+        node = cluster.nodes[0]
+        found = wait_until(lambda: [each for each in findings(node)
+                                    if each["kind"] == "out_of_memory"], "a finding", poll_s=POLL_S)
+        self.assertIn("need over 50 MiB, which is 25% of this node's memory", found[0]["evidence"])
+        self.assertRegex(found[0]["remedy"], "^restart node 1 with more memory")
+        node.kill()
+        node.prefix = []
+        cluster.start()
+        self.assert_recovers(cluster)
 
     def test_the_command_is_applied_once_the_node_has_more_memory(self):
         cluster, skip = self.start_flooded(1)

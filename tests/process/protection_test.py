@@ -9,6 +9,7 @@ import io
 import os
 import shutil
 import socket
+import time
 import unittest
 
 from accounts_test import ask, log_in
@@ -22,6 +23,7 @@ from waiting import PATIENCE_S, wait_until
 
 HELLO_REPLY, PROOF = 2, 8
 DEMAND = "nodes must prove the identity secret"
+HANDSHAKE_TIMEOUT_S = 2
 OFF = ["--auth=false", *secrets()]
 
 
@@ -113,6 +115,19 @@ class MissingProtectionTest(ProtectedClusterCase):
         self.restart(third, [])
         self.assertEqual(third.process.wait(PATIENCE_S), 3)
         self.assertIn("--auth ", third.log_tail(3))
+
+    def test_a_slow_member_is_not_locked_out_before_its_handshake_has_timed_out(self):
+        first, second, third, slow, down = self.begin(self.enterContext(Cluster(5)))
+        for node in (first, second):
+            self.restart(node, AUTH)
+        self.cluster.wait_ready()
+        third.terminate()
+        down.kill()
+        slow.pause()
+        began = time.monotonic()
+        self.restart(third, AUTH)
+        self.wait_logged(third, ALL_PROVED)
+        self.assertGreaterEqual(time.monotonic() - began, HANDSHAKE_TIMEOUT_S)
 
     def test_one_node_that_is_protected_too_early_stops_no_other(self):
         cluster = self.enterContext(Cluster())

@@ -1,14 +1,18 @@
 // A server whose kind `tenant` misbehaves on request. While the file that the variable BROKEN names
 // exists, the factory throws for the keys that start with "throws", and does not return for those
-// that start with "hangs". The processor throws for the command "throw", and obeys "write 600 MiB"
-// and "allocate 4 GiB". The group `formless` has no text form, and that of the kind `garbled`
-// throws for every response.
+// that start with "hangs". The processor throws for the command "throw", and obeys "write N MiB",
+// "allocate 4 GiB", "allocate 4 GiB in small blocks" and "map 400 MiB". The group `formless` has no
+// text form, and that of the kind `garbled` throws for every response.
 //
 // The kind `records` stores each command. "clear" erases them all, "clear in a second" lets them
-// expire, and a command that starts with "lie" only claims to free space.
+// expire, and a command that starts with "lie" only claims to free space. One that starts with
+// "hoard" is stored again by each expiry, without end.
+#include <sys/mman.h>
+
 #include <chrono>
 #include <cstdlib>
 #include <filesystem>
+#include <new>
 #include <stdexcept>
 #include <thread>
 #include <troupe/server.hpp>
@@ -16,19 +20,30 @@
 
 namespace {
 
+/// Unlike malloc(), this never succeeds with memory that the process already has.
+void map_and_unmap(std::size_t bytes) {
+  void* const mapped = ::mmap(nullptr, bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  if (mapped == MAP_FAILED) throw std::bad_alloc();
+  ::munmap(mapped, bytes);
+}
+
 class thrower final : public troupe::processor {
  public:
   [[nodiscard]] std::string group() const override { return "formless"; }
   troupe::reply apply(const troupe::command& entry, troupe::state_batch& batch) override {
     if (entry.data.view() == "throw") throw std::runtime_error("a bug");
-    if (entry.data.view() == "write 600 MiB") {
+    if (entry.data.view().starts_with("write ") && entry.data.view().ends_with(" MiB")) {
       const std::string mebibyte(1U << 20U, 'x');
-      for (int i = 0; i < 600; ++i) batch.put("large", mebibyte);
+      const int count = std::stoi(std::string(entry.data.view().substr(6)));
+      for (int i = 0; i < count; ++i) batch.put("large", mebibyte);
     }
-    if (entry.data.view() == "allocate 4 GiB") {
-      std::vector<std::string> blocks(4096);
-      for (auto& block : blocks) block.reserve(1U << 20U);
+    if (entry.data.view().starts_with("allocate 4 GiB")) {
+      const std::size_t block_bytes =
+          entry.data.view().ends_with("small blocks") ? 12'000 : 1 << 20;
+      std::vector<std::string> blocks((std::size_t{4} << 30U) / block_bytes);
+      for (auto& block : blocks) block.reserve(block_bytes);
     }
+    if (entry.data.view() == "map 400 MiB") map_and_unmap(400U << 20U);
     batch.put(to_string(entry.index), entry.data.view());
     return troupe::reply::ok();
   }
@@ -43,9 +58,12 @@ class records final : public troupe::processor, public troupe::timed {
   troupe::reply apply(const troupe::command& entry, troupe::state_batch& batch) override {
     const auto text = entry.data.view();
     if (text == "clear") {
-      expire(entry, batch);
+      clear(batch);
     } else if (text == "clear in a second") {
       batch.put("due", std::to_string(entry.time.time_since_epoch().count() + 1'000));
+    } else if (text.starts_with("hoard")) {
+      batch.put("hoard", text);
+      batch.put("due", "1");
     } else {
       batch.put(to_string(entry.index), text);
     }
@@ -66,7 +84,16 @@ class records final : public troupe::processor, public troupe::timed {
     if (!due) return std::nullopt;
     return troupe::time_point(std::chrono::milliseconds(std::stoll(*due)));
   }
-  void expire(const troupe::command& /*entry*/, troupe::state_batch& batch) override {
+  void expire(const troupe::command& entry, troupe::state_batch& batch) override {
+    if (const auto hoard = batch.get("hoard")) {
+      batch.put(to_string(entry.index), *hoard);
+    } else {
+      clear(batch);
+    }
+  }
+
+ private:
+  static void clear(troupe::state_batch& batch) {
     batch.scan({}, {}, [&](std::string_view key, std::string_view) {
       batch.erase(key);
       return true;

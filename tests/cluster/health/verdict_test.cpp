@@ -311,7 +311,7 @@ TEST_CASE("each kind of problem is reported once per group, with its remedy") {
       {"no_majority", "troupectl group keep c --node 1; or: troupectl group keep c --node 2"},
       {"replies_differ", "deterministic"},
       {"suspended", "troupectl group skip c --index 7 --term 2"},
-      {"out_of_memory", "troupectl group skip c --index 7 --term 2"},
+      {"out_of_memory", "with more memory"},
       {"faulty_query", "with a fixed program"},
       {"data_differs", "replace the node"},
       {"stuck", "restart nodes 1, 2"},
@@ -337,6 +337,19 @@ TEST_CASE("skipping an entry that some replica has applied is not offered") {
   seen.nodes[1].replicas["a"].problems = {{"suspended", "why. Skip it", raft::log_index{7}}};
   CHECK_THAT(only_finding(seen),
              Contains("node 1 has applied") && !Contains("group skip") && !Contains("Skip it"));
+}
+
+TEST_CASE("skipping is offered only if the command itself needs too much memory on every node") {
+  const auto problem = [](const std::string& message) {
+    return replica_problem{"out_of_memory", message, raft::log_index{7}, raft::term{2}};
+  };
+  auto seen = healthy();
+  for (auto& node : seen.nodes) {
+    node.replicas["c"].problems = {problem("it needs more than 25% of this node's memory. Skip")};
+  }
+  CHECK_THAT(only_finding(seen), Contains("troupectl group skip c --index 7 --term 2"));
+  seen.nodes[1].replicas["c"].problems = {problem("it keeps running out of memory or open files")};
+  CHECK_THAT(only_finding(seen), Contains("open files of node 2") && !Contains("group skip"));
 }
 
 TEST_CASE("removing a group or an app that some node still runs is not offered") {
