@@ -85,30 +85,32 @@ class OutOfMemoryTest(KindsCase):
         cluster = self.enterContext(Cluster(1, flags))
         cluster.nodes[0].program = program("unruly_kind")
         cluster.start()
-        self.ctl(cluster, "group", "create", "tenant:a")
+        self.ctl(cluster, "group", "create", "tenant:noisy")
         return cluster, cluster.nodes[0]
 
     def test_no_skip_is_advised_while_the_whole_node_is_short_of_memory(self):
         cluster, node = self.start_alone()
-        # 25% of this limit is more than the command needs, and more than is free.
-        spare = 300 << 20
-        limit = mapped_bytes(node) + spare
-        self.assertGreater(limit / 4, spare)
+        self.ctl(cluster, "group", "create", "tenant:quiet")
+        for _ in range(5):
+            kept = request(node, "POST", GROUPS + "tenant:noisy/command", "keep 400 MiB")
+            self.assertEqual(kept.status, 200)
+        # The next command needs more than is free, but less than 25% of this limit.
+        limit = mapped_bytes(node) + (300 << 20)
         resource.prlimit(node.process.pid, resource.RLIMIT_AS, (limit, resource.RLIM_INFINITY))
-        request(node, "POST", GROUPS + "tenant:a/command?timeout_ms=500", "map 400 MiB")
+        request(node, "POST", GROUPS + "tenant:quiet/command?timeout_ms=500", "keep 400 MiB")
         wait_until(lambda: any(each["kind"] == "out_of_memory" for each in findings(node)),
                    "a finding", poll_s=POLL_S)
-        for args in (["doctor"], ["group", "show", "tenant:a"]):
+        for args in (["doctor"], ["group", "show", "tenant:quiet"]):
             shown = ctl(cluster.endpoints(), *args).stdout.decode()
             self.assertIn("keeps running out of memory", shown)
             self.assertNotIn("group skip", shown)
         resource.prlimit(node.process.pid, resource.RLIMIT_AS, (resource.RLIM_INFINITY,) * 2)
-        wait_until(lambda: write(node, "tenant:a") == 200, "a write", poll_s=POLL_S)
+        wait_until(lambda: write(node, "tenant:quiet") == 200, "a write", poll_s=POLL_S)
 
     def replay_on_a_small_machine(self, flags=()):
         """The node must apply an acknowledged write of 30% of its memory again."""
         cluster, node = self.start_alone(flags)
-        written = request(node, "POST", GROUPS + "tenant:a/command?timeout_ms=30000",
+        written = request(node, "POST", GROUPS + "tenant:noisy/command?timeout_ms=30000",
                           "write 60 MiB")
         self.assertEqual(written.status, 200)
         node.kill()
@@ -121,7 +123,9 @@ class OutOfMemoryTest(KindsCase):
         return cluster
 
     def test_a_large_write_that_the_previous_release_may_have_acknowledged_is_not_held(self):
-        self.assert_recovers(self.replay_on_a_small_machine(HELD))
+        node, = self.replay_on_a_small_machine(HELD).nodes
+        wait_until(lambda: write(node, "tenant:noisy") == 200, "a write", poll_s=POLL_S)
+        self.assertNotIn("cannot apply entry", node.log.read_text())
 
     def test_a_large_write_that_is_held_after_a_restart_is_kept_by_the_advised_memory(self):
         cluster = self.replay_on_a_small_machine()

@@ -1,8 +1,8 @@
 // A server whose kind `tenant` misbehaves on request. While the file that the variable BROKEN names
 // exists, the factory throws for the keys that start with "throws", and does not return for those
 // that start with "hangs". The processor throws for the command "throw", and obeys "write N MiB",
-// "allocate 4 GiB", "allocate 4 GiB in small blocks" and "map 400 MiB". The group `formless` has no
-// text form, and that of the kind `garbled` throws for every response.
+// "allocate 4 GiB", "allocate 4 GiB in small blocks" and "keep 400 MiB". The group `formless` has
+// no text form, and that of the kind `garbled` throws for every response.
 //
 // The kind `records` stores each command. "clear" erases them all, "clear in a second" lets them
 // expire, and a command that starts with "lie" only claims to free space. One that starts with
@@ -21,10 +21,10 @@
 namespace {
 
 /// Unlike malloc(), this never succeeds with memory that the process already has.
-void map_and_unmap(std::size_t bytes) {
-  void* const mapped = ::mmap(nullptr, bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-  if (mapped == MAP_FAILED) throw std::bad_alloc();
-  ::munmap(mapped, bytes);
+void take_address_space(std::size_t bytes) {
+  if (::mmap(nullptr, bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0) == MAP_FAILED) {
+    throw std::bad_alloc();
+  }
 }
 
 class thrower final : public troupe::processor {
@@ -43,7 +43,7 @@ class thrower final : public troupe::processor {
       std::vector<std::string> blocks((std::size_t{4} << 30U) / block_bytes);
       for (auto& block : blocks) block.reserve(block_bytes);
     }
-    if (entry.data.view() == "map 400 MiB") map_and_unmap(400U << 20U);
+    if (entry.data.view() == "keep 400 MiB") take_address_space(400U << 20U);
     batch.put(to_string(entry.index), entry.data.view());
     return troupe::reply::ok();
   }
