@@ -39,7 +39,7 @@ def commands(is_quick: bool) -> dict[str, list[str]]:
         "idle": "lost_node " + ("--groups 1000 --seconds 1" if is_quick else "--seconds 5"),
         "recovery": "targets recovery --groups 1000 --placement with --rounds "
                     + ("1" if is_quick else "3"),
-        "neighbour": f"neighbour {times(1, 5)}",
+        "neighbour": f"neighbour {times(3, 5)}",
         "overview": f"targets overview {times(5, 2)}",
         "batches": f"actors batches {times(5, 2, few)}",
         "keyed": f"actors keyed {times(3, 3, few)}",

@@ -12,10 +12,19 @@ using pace_seconds = std::chrono::duration<double>;
 /// A group at the limit starts a batch this often, unless that would have so few commands that
 /// its fixed cost would cause most of the strain.
 constexpr pace_seconds paced_batch_interval{0.002};
-constexpr std::uint64_t paced_commands_min = 64;
+constexpr std::uint64_t paced_commands_min = 128;
+/// Below `savings_max`, or a group within the limit would have to wait after each batch.
+constexpr pace_seconds paced_batch_interval_max{0.064};
 constexpr pace_seconds savings_max{0.1};
 /// The limit may rise meanwhile, and requests' deadlines come closer.
 constexpr std::chrono::milliseconds paced_wait_max{50};
+/// The queries that have come meanwhile then share one round of heartbeats.
+constexpr std::chrono::milliseconds read_wait_max{10};
+
+/// A query is neither stored nor replicated.
+std::uint64_t cost_of_queries(std::size_t count) {
+  return cost_of(count, 0) / 4;
+}
 
 /// No caller waits for it.
 bool is_expiry_entry(const raft::entry& e) {
@@ -40,7 +49,7 @@ void group_pace::appended(const raft::entries& entries) {
 }
 
 void group_pace::queried() {
-  unreported_ += cost_of(1, 0) / 4;  // it is neither stored nor replicated
+  unreported_ += cost_of_queries(1);
 }
 
 void group_pace::report(time_point now) {
@@ -61,8 +70,9 @@ bool group_pace::may_propose(const raft::configuration& members, time_point now)
   const auto saved_max = *limit * savings_max.count();
   const auto earned = *limit * passed.count();
   credit_ = credit_ ? std::min(*credit_ + earned, saved_max) : saved_max;
-  const auto needed = std::max(*limit * paced_batch_interval.count(),
-                               static_cast<double>(cost_of(paced_commands_min, 0)));
+  const auto needed =
+      std::clamp(static_cast<double>(cost_of(paced_commands_min, 0)),
+                 *limit * paced_batch_interval.count(), *limit * paced_batch_interval_max.count());
   if (*credit_ >= needed) return true;
   if (now >= asks_at_) {
     const auto wait = std::chrono::ceil<std::chrono::microseconds>(
@@ -71,6 +81,22 @@ bool group_pace::may_propose(const raft::configuration& members, time_point now)
     ask_after_(wait);
   }
   return false;
+}
+
+bool group_pace::may_read(std::size_t queries, const raft::configuration& members, time_point now) {
+  using std::chrono::ceil;
+  using std::chrono::microseconds;
+  if (now < reads_at_) {
+    if (!std::exchange(is_read_asked_, true)) ask_after_(ceil<microseconds>(reads_at_ - now));
+    return false;
+  }
+  is_read_asked_ = false;
+  const auto limit = pace_ == nullptr ? std::nullopt : pace_->limit(members, now);
+  if (!limit) return true;
+  const pace_seconds cost(static_cast<double>(cost_of_queries(queries)) / *limit);
+  const auto saved_from = std::max(reads_at_, now - ceil<microseconds>(savings_max));
+  reads_at_ = std::min(saved_from + ceil<microseconds>(cost), now + read_wait_max);
+  return true;
 }
 
 std::uint64_t group_pace::allowance() const {

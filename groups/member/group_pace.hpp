@@ -1,7 +1,7 @@
-// group_pace: keeps a leader's batches within the limit of the node's tenant_pace, and reports what
-// the replica uses. A group below the limit saves up, so its bursts pass at once. A group at the
-// limit gets many small batches, because another group's write may have to wait for a whole one.
-// Independent of actors and clocks.
+// group_pace: keeps a replica's writes and reads within the limit of the node's tenant_pace, and
+// reports what it uses. A group below the limit saves up, so its bursts pass at once. A group at
+// the limit gets many small batches, because another group's write may have to wait for a whole
+// one. Independent of actors and clocks.
 #pragma once
 
 #include <chrono>
@@ -19,7 +19,7 @@ namespace troupe::groups {
 class group_pace {
  public:
   using time_point = tenant_pace::time_point;
-  /// Must make the owner ask may_propose() again after this time.
+  /// Must make the owner ask may_propose() and may_read() again after this time.
   using timer = std::function<void(std::chrono::microseconds)>;
 
   /// Without a `pace` the group neither counts nor waits.
@@ -38,6 +38,9 @@ class group_pace {
   /// While the group is held back, this is set at intervals: the writes that are due by then must
   /// be rejected now, so that their callers learn that they were not applied.
   [[nodiscard]] std::optional<time_point> take_cutoff(time_point now);
+  /// Whether to confirm so many linearizable queries now. If not, the timer asks again.
+  [[nodiscard]] bool may_read(std::size_t queries, const raft::configuration& members,
+                              time_point now);
 
  private:
   tenant_pace* pace_;
@@ -48,6 +51,8 @@ class group_pace {
   time_point credited_at_;
   time_point asks_at_;  ///< by the timer
   time_point cuts_off_at_;
+  time_point reads_at_;         ///< in the past while the group has saved up for queries
+  bool is_read_asked_ = false;  ///< the timer runs for `reads_at_`
 };
 
 }  // namespace troupe::groups

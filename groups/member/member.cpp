@@ -311,7 +311,9 @@ void member::flush(clock::time_point now) {
   if (const auto outage = control_.update(now)) divert_collected(*outage);
   if (may_propose) time_.update();
   if (!waits) may_propose ? propose_collected(now) : postpone_proposals();
-  if (!queries_.empty()) postpone(reads_.start(core(), std::exchange(queries_, {})));
+  if (!queries_.empty() && pace_.may_read(queries_.size(), core().peers(), now)) {
+    postpone(reads_.start(core(), std::exchange(queries_, {})));
+  }
 
   changes_.update(now);
   reads_.check_catch_up(core());

@@ -7,6 +7,7 @@
 #include <exception>
 #include <mutex>
 
+#include "actors/allowed_cores.hpp"
 #include "actors/applying/monitored_state.hpp"
 #include "actors/fair_shares.hpp"
 #include "actors/logging.hpp"
@@ -57,7 +58,8 @@ struct query_pool::desk {
   /// The address of a replica's state, which its queries keep alive.
   using group_key = std::uintptr_t;
 
-  desk(std::size_t threads, std::uint32_t limit) : queries_max(limit), turns(threads) {}
+  desk(std::size_t threads, std::uint32_t limit)
+      : queries_max(limit), turns(threads, actors::allowed_cores()) {}
 
   std::mutex guard;
   const std::uint32_t queries_max;

@@ -1,7 +1,9 @@
 // query_turns: the order in which the waiting queries of all groups get a thread. The next query is
 // that of the group which has the fewest running, and then of the one which has had the least time.
 // A query cannot be interrupted, so one further thread is kept for groups that have none running
-// and whose last was quick. Pure, and independent of what a query is. Not thread-safe.
+// and whose last was quick. While such groups are active, a slow group also leaves one core free,
+// because their requests wait for a core at each step. Pure, and independent of what a query is.
+// Not thread-safe.
 //
 //   bound    the owner's; one record for each group that has a query waiting or running
 #pragma once
@@ -25,7 +27,8 @@ class query_turns {
   static constexpr std::chrono::milliseconds quick_max{10};
 
   /// `threads` does not count the further one.
-  explicit query_turns(std::size_t threads) : threads_(threads) {}
+  query_turns(std::size_t threads, std::size_t cores)
+      : threads_(threads), slow_running_max_(std::max<std::size_t>(cores, 2) - 1) {}
 
   void add(const Group& group, Query query) {
     // A group that was idle has saved no time.
@@ -44,6 +47,8 @@ class query_turns {
     order_.erase(line.place());
     std::pair started{group, std::move(line.waiting.front())};
     line.waiting.pop_front();
+    if (line.is_quick && line.running == 0 && running_ > 0) shared_starts_ = 2 * threads_;
+    if (!line.is_quick && shared_starts_ > 0) --shared_starts_;
     ++line.running;
     ++running_;
     least_time_ = std::max(least_time_, line.time);
@@ -115,15 +120,18 @@ class query_turns {
     lines_.erase(found);
   }
   [[nodiscard]] order::const_iterator next() const {
-    if (running_ < threads_) return order_.begin();
     if (running_ > threads_) return order_.end();
     return std::ranges::find_if(order_, [this](const auto& waiting) {
       const auto& line = lines_.at(waiting.second);
-      return line.running == 0 && line.is_quick;
+      if (running_ == threads_) return line.running == 0 && line.is_quick;
+      return line.is_quick || shared_starts_ == 0 || line.running < slow_running_max_;
     });
   }
 
   std::size_t threads_;
+  std::size_t slow_running_max_;  ///< of one group, while `shared_starts_` is not 0
+  /// For so many more slow queries, a quick group that has run beside another counts as active.
+  std::size_t shared_starts_ = 0;
   std::map<Group, group_line> lines_;
   order order_;                      ///< the groups that have a query waiting
   std::deque<Group> idle_and_slow_;  ///< they may be sending one query at a time

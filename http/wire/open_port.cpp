@@ -14,6 +14,9 @@ namespace {
 
 /// For example when file descriptors run out: accepting again at once would spin.
 constexpr std::chrono::milliseconds accept_pause{100};
+/// A busy thread comes back to the port only every few milliseconds. With one connection each time,
+/// a new client would wait for seconds in the kernel's queue behind another tenant's burst.
+constexpr int accepts_at_once = 16;
 
 std::string reason_of(const actors::not_listening& failed, const open_port::place& where) {
   if (!failed.unresolved.empty()) {
@@ -52,6 +55,11 @@ raft::expected<std::shared_ptr<open_port>, error> open_port::at(
         error{error_code::invalid_argument, setting + ": " + reason_of(opened.error(), where), {}});
   }
   p->sockets_ = std::move(*opened);
+  for (auto& socket : p->sockets_) {
+    socket.non_blocking(true);
+    // Otherwise accept() would wait for the next connection after one that was aborted.
+    socket.set_option(boost::asio::socket_base::enable_connection_aborted(true));
+  }
   p->number_ = p->sockets_.front().local_endpoint().port();
   boost::asio::post(p->strand_, [p] {
     for (auto& socket : p->sockets_) p->accept(socket);
@@ -70,23 +78,21 @@ void open_port::close(std::function<void()> then) {
 
 void open_port::accept(boost::asio::ip::tcp::acceptor& from) {
   if (is_closed_) return;
-  if (!slots_->make_room()) return accept_after(actors::client_slots::pause, from);
-  auto& loop = actors::client_loop_for(io_, accepts_++);
-  const auto socket = std::make_shared<tcp_socket>(boost::asio::make_strand(loop.get_executor()));
-  from.async_accept(*socket,
-                    [self = shared_from_this(), socket, &from](boost::system::error_code failure) {
-                      self->accepted(failure, std::move(*socket), from);
-                    });
-}
-
-void open_port::accepted(boost::system::error_code failure, tcp_socket socket,
-                         boost::asio::ip::tcp::acceptor& from) {
-  if (is_closed_) return;
-  if (!failure) {
+  for (int taken = 0; taken < accepts_at_once; ++taken) {
+    if (!slots_->make_room()) return accept_after(actors::client_slots::pause, from);
+    auto& loop = actors::client_loop_for(io_, accepts_);
+    tcp_socket socket(boost::asio::make_strand(loop.get_executor()));
+    boost::system::error_code failure;
+    from.accept(socket, failure);
+    if (failure == boost::asio::error::connection_aborted) continue;
+    if (failure == boost::asio::error::would_block) break;
+    if (failure) return accept_after(accept_pause, from);
+    ++accepts_;
     take_(std::move(socket));
-    return accept(from);
   }
-  accept_after(accept_pause, from);
+  from.async_wait(
+      boost::asio::socket_base::wait_read,
+      [self = shared_from_this(), &from](boost::system::error_code) { self->accept(from); });
 }
 
 void open_port::accept_after(std::chrono::milliseconds time, boost::asio::ip::tcp::acceptor& from) {

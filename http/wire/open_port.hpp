@@ -49,8 +49,6 @@ class open_port : public std::enable_shared_from_this<open_port> {
   open_port(boost::asio::io_context& io, std::shared_ptr<actors::client_slots> slots, taker take);
   void accept_after(std::chrono::milliseconds time, boost::asio::ip::tcp::acceptor& from);
   void accept(boost::asio::ip::tcp::acceptor& from);
-  void accepted(boost::system::error_code failure, tcp_socket socket,
-                boost::asio::ip::tcp::acceptor& from);
 
   boost::asio::io_context& io_;
   boost::asio::strand<boost::asio::io_context::executor_type> strand_;

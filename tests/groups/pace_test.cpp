@@ -255,6 +255,27 @@ TEST_CASE("pace: another node's limit holds for the groups that it has, while it
   CHECK_FALSE(n.pace.limit(three_voters, n.now + 1s));
 }
 
+TEST_CASE("pace: only queries beyond the limit wait, and then for at most 10 ms") {
+  const bool is_limited = GENERATE(false, true);
+  const std::size_t per_ms = GENERATE(3U, 20U);  // the lowest limit allows 4
+  model_host n;
+  std::optional<tenant_pace::time_point> asked_at;
+  group_pace reader(&n.pace, {"a group", raft::group_id{1}},
+                    [&](auto pause) { asked_at = n.now + pause; });
+  std::size_t waiting = 0;
+  std::size_t largest_round = 0;
+  for (int i = 0; i < 1000; ++i, n.now += 1ms) {
+    if (is_limited) n.pace.heard(node_id{2}, 0, n.now);
+    waiting += per_ms;
+    if (reader.may_read(waiting, three_voters, n.now)) {
+      largest_round = std::max(largest_round, std::exchange(waiting, 0));
+    } else {
+      REQUIRE(asked_at > n.now);
+    }
+  }
+  CHECK(largest_round == (is_limited && per_ms > 4 ? 10 * per_ms : per_ms));
+}
+
 TEST_CASE("pace: a #pace request has a node ID and its limit in decimal") {
   scripted_group g;
   groups::neighbours nodes(g.node.facts, g.node.links);

@@ -12,7 +12,7 @@ namespace {
 
 /// Two threads, and the further one. Groups are letters.
 struct two_threads : troupe::groups::query_turns<char, int> {
-  two_threads() : query_turns(2) {}
+  explicit two_threads(std::size_t cores = 4) : query_turns(2, cores) {}
 
   void add_many(char group, int count) {
     for (int i = 0; i < count; ++i) add(group, i);
@@ -65,8 +65,30 @@ TEST_CASE("a group that sends one slow query at a time does not keep the further
   CHECK_FALSE(turns.can_start());
 }
 
+TEST_CASE("a group with slow queries leaves a core free, but only while a quick group is active") {
+  const std::size_t cores = GENERATE(1U, 2U, 3U);
+  two_threads turns(cores);
+  turns.add_many('a', 40);
+  const auto next_round = [&turns](std::size_t running) {
+    for (; running > 0; --running) turns.finish('a', 1s);
+    return turns.start_all().size();
+  };
+  REQUIRE(next_round(0) == 2);
+  REQUIRE(next_round(2) == 2);
+  std::size_t running = 2;
+  for (int i = 0; i < 6; ++i) {
+    turns.add('q', i);
+    REQUIRE(turns.start_all() == "q");
+    turns.finish('q', 1ms);
+    running = next_round(running);
+    CHECK(running == (cores > 2 ? 2U : 1U));
+  }
+  for (int i = 0; i < 3; ++i) running = next_round(running);
+  CHECK(running == 2);
+}
+
 TEST_CASE("groups get equal time on a query thread, however long their queries take") {
-  troupe::groups::query_turns<char, int> turns(1);
+  troupe::groups::query_turns<char, int> turns(1, 4);
   for (int i = 0; i < 1000; ++i) turns.add('s', i);
   for (int i = 0; i < 100; ++i) turns.finish(turns.start().first, 100ms);
   // The newcomer has no claim to the time in which it was idle.
