@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <random>
 #include <ranges>
 
@@ -30,7 +31,8 @@ persistence::free_space with_free(double reserves) {
 }
 
 /// Three nodes with one replica of each group. A write takes space in the log when it arrives and
-/// in the state later, and then gives the first back. Stops and entries arrive late.
+/// in the state later, and then gives the first back. Stops and entries arrive late. A node that
+/// was down catches up as fast as the rule lets it.
 class filling_cluster {
  public:
   static constexpr std::size_t groups = 20;
@@ -42,6 +44,9 @@ class filling_cluster {
     std::uint64_t used_bytes = 0;
     std::array<std::uint64_t, groups> state_bytes{};
     growth_table::bytes_by_group saved{};
+    bool is_down = false;
+    std::array<bool, groups> has_left{};
+    std::array<std::uint64_t, groups> missing_bytes{};
 
     [[nodiscard]] persistence::free_space space() const {
       return {disk_bytes - std::min(disk_bytes, used_bytes), disk_bytes};
@@ -57,6 +62,7 @@ class filling_cluster {
     for (auto& each : nodes) each.disk_bytes = below(2) == 0 ? disk_bytes : 100'000 * mib;
     tight().disk_bytes = disk_bytes;
     for (auto& leader : leaders_) leader = below(nodes.size());
+    for (auto& id : ids_) id = group_id{++last_id_};
   }
 
   std::uint64_t below(std::uint64_t limit) { return random_() % limit; }
@@ -73,33 +79,73 @@ class filling_cluster {
         due->second();
         due = events_.erase(due);
       }
-      for (std::size_t id = 0; id < nodes.size(); ++id) keep(id);
+      for (std::size_t id = 0; id < nodes.size(); ++id) {
+        if (nodes[id].is_down) continue;
+        catch_up(nodes[id]);
+        keep(id);
+      }
+      if (has_churn) replace(2 + below(groups - 2));
       if (below(100) == 0) leaders_[below(groups)] = below(nodes.size());
       lowest = std::min(lowest, tight().reserves_free());
     }
   }
 
+  void restart(node& each) {
+    each.is_down = false;
+    each.table = std::make_unique<growth_table>();
+    each.table->restore(each.saved);
+    each.table->review(each.space(), now_);
+  }
+
   void restart_all() {
-    for (auto& each : nodes) {
-      each.table = std::make_unique<growth_table>();
-      each.table->restore(each.saved);
-      each.table->review(each.space(), now_);
-    }
+    for (auto& each : nodes) restart(each);
     for (std::size_t id = 0; id < nodes.size(); ++id) announce(id);
     run(1s, {});
   }
 
   void erase(std::size_t group) {
-    for (auto& each : nodes) each.used_bytes -= std::exchange(each.state_bytes[group], 0);
+    for (auto& each : nodes) erase(each, group);
+  }
+
+  /// Moves the tight node's replica to a node outside this model, or back if its snapshot fits.
+  void move(std::size_t group) {
+    auto& own = tight();
+    const auto bytes = nodes[1].state_bytes[group];
+    if (!own.has_left[group]) {
+      own.has_left[group] = true;
+      erase(own, group);
+    } else if (actors::has_space_for_snapshot(own.space(), bytes, 0)) {
+      own.has_left[group] = false;
+      own.state_bytes[group] = bytes;
+      own.used_bytes += bytes;
+    }
   }
 
   std::array<node, 3> nodes;
   std::array<std::uint64_t, groups> accepted{};
   std::array<std::uint64_t, groups> rejected{};
   double lowest = 100;  ///< of the tight node's free space, in reserves
+  std::optional<std::size_t> first_rejected;
+  bool has_churn = false;  ///< each step removes a small group, and creates another
 
  private:
-  static group_id id_of(std::size_t group) { return group_id{group + 1}; }
+  static void erase(node& own, std::size_t group) {
+    own.used_bytes -= std::exchange(own.state_bytes[group], 0);
+    own.missing_bytes[group] = 0;
+  }
+
+  void replace(std::size_t group) {
+    erase(group);
+    ids_[group] = group_id{++last_id_};
+  }
+
+  node& leader_of(std::size_t group) {
+    const auto can_lead = [group](const node& each) {
+      return !each.is_down && !each.has_left[group] && each.missing_bytes[group] == 0;
+    };
+    if (can_lead(nodes[leaders_[group]])) return nodes[leaders_[group]];
+    return nodes[1];  // which never fails
+  }
 
   /// Up to two more than `least`.
   std::chrono::milliseconds steps(int least) {
@@ -111,32 +157,64 @@ class filling_cluster {
   }
 
   void write(std::size_t group, std::uint64_t bytes) {
-    auto& leader = nodes[leaders_[group]];
-    const auto id = id_of(group);
+    auto& leader = leader_of(group);
+    const auto id = ids_[group];
     const auto growth = leader.table->of(id, now_);
     if (actors::judge_growth(leader.space(), growth, bytes) != growth_verdict::goes_on) {
       leader.table->stop(id, now_);
     }
+    const auto is_voter = [&](raft::node_id peer) {
+      return !nodes[peer.value() - 1].has_left[group];
+    };
     if (leader.reserves_free() < 1 || leader.table->of(id, now_).is_stopped ||
-        !leader.table->peers_stopping(id, now_).empty()) {
+        std::ranges::any_of(leader.table->peers_stopping(id, now_), is_voter)) {
       ++rejected[group];
+      if (!first_rejected) first_rejected = group;
       return;
     }
     ++accepted[group];
     for (auto& each : nodes) {
-      const auto arrival = &each == &leader ? 0ms : steps(0);
-      after(arrival, [=, this, &each] {
-        each.table->count(id, bytes, 0, each.space(), now_);
-        each.used_bytes += bytes;
-      });
-      after(arrival + 20ms,
-            [=, this, &each] { each.table->count(id, 0, bytes, each.space(), now_); });
-      after(arrival + 100ms, [=, &each] {
-        each.used_bytes += bytes;
-        each.state_bytes[group] += bytes;
-      });
-      after(arrival + 250ms, [=, &each] { each.used_bytes -= bytes; });
+      if (each.has_left[group]) continue;
+      if (each.is_down || each.missing_bytes[group] > 0) {
+        each.missing_bytes[group] += bytes;
+      } else {
+        store(each, group, bytes, &each == &leader ? 0ms : steps(0));
+      }
     }
+  }
+
+  void store(node& own, std::size_t group, std::uint64_t bytes, std::chrono::milliseconds arrival) {
+    const auto id = ids_[group];
+    after(arrival, [=, this, &own] {
+      own.table->count(id, bytes, 0, own.space(), now_);
+      own.used_bytes += bytes;
+    });
+    after(arrival + 20ms, [=, this, &own] { own.table->count(id, 0, bytes, own.space(), now_); });
+    after(arrival + 100ms, [=, this, &own] {
+      if (ids_[group] != id || own.has_left[group]) return;
+      own.used_bytes += bytes;
+      own.state_bytes[group] += bytes;
+    });
+    after(arrival + 250ms, [=, &own] { own.used_bytes -= bytes; });
+  }
+
+  void catch_up(node& own) {
+    for (std::size_t group = 0; group < groups; ++group) {
+      const auto bytes = std::min(own.missing_bytes[group], mib);
+      if (bytes == 0) continue;
+      const auto id = ids_[group];
+      const auto verdict = actors::judge_growth(own.space(), own.table->of(id, now_), bytes);
+      if (verdict != growth_verdict::goes_on) own.table->stop(id, now_);
+      if (verdict == growth_verdict::dropped) continue;
+      own.missing_bytes[group] -= bytes;
+      store(own, group, bytes, 0ms);
+    }
+  }
+
+  [[nodiscard]] std::optional<std::uint64_t> size_of(const node& own, group_id id) const {
+    const auto group = static_cast<std::size_t>(std::ranges::find(ids_, id) - ids_.begin());
+    if (group == groups || own.has_left[group]) return std::nullopt;
+    return own.state_bytes[group];
   }
 
   void keep(std::size_t id) {
@@ -145,7 +223,7 @@ class filling_cluster {
     if (!is_due && own.table->stopped().size() <= announced_[id]) return;
     own.table->review(own.space(), now_);
     announce(id);
-    own.table->measure([&](group_id group) { return own.state_bytes[group.value() - 1]; }, now_);
+    own.table->measure([&](group_id group) { return size_of(own, group); }, now_);
     own.saved = own.table->grown();
   }
 
@@ -162,6 +240,8 @@ class filling_cluster {
 
   std::mt19937_64 random_;
   growth_table::time_point now_ = start;
+  std::array<group_id, groups> ids_{};
+  std::uint64_t last_id_ = 0;
   std::array<std::size_t, groups> leaders_{};
   std::array<std::size_t, 3> announced_{};
   std::multimap<growth_table::time_point, std::function<void()>> events_;
@@ -192,6 +272,40 @@ TEST_CASE("growth: two noisy groups are stopped in turn at any speed, and small 
 
   c.erase(0);
   c.run(7s, {});
+  const auto rejected = c.rejected;
+  c.run(1s, {1'000, 1'000});
+  CHECK(c.rejected == rejected);
+  CHECK(c.lowest > 1);
+  CHECK(std::ranges::max(c.rejected | std::views::drop(2)) == 0);
+}
+
+TEST_CASE("growth: small groups go on while a node is down, replicas move and groups come and go") {
+  const auto seed = GENERATE(range<std::uint64_t>(1, 41));
+  CAPTURE(seed);
+  filling_cluster c(seed);
+  c.has_churn = true;
+  auto& tight = c.tight();
+  const auto fast = tight.disk_bytes / (300 + c.below(2'700));
+  const std::array speeds{fast, fast / 8};
+  c.run(40s, speeds);
+  CHECK(c.first_rejected == 0);
+
+  for (int round = 0; round < 8; ++round) {
+    if (c.below(2) == 0) {
+      tight.is_down = true;
+      c.run(std::chrono::seconds(1 + c.below(15)), speeds);
+      c.restart(tight);
+    } else {
+      c.move(c.below(3));
+    }
+    c.run(std::chrono::seconds(1 + c.below(10)), speeds);
+  }
+
+  c.run(1s, {});
+  c.erase(0);
+  c.erase(1);
+  c.run(7s, {});
+  for (const auto& each : c.nodes) CHECK(each.table->stopped().empty());
   const auto rejected = c.rejected;
   c.run(1s, {1'000, 1'000});
   CHECK(c.rejected == rejected);

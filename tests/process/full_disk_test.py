@@ -11,7 +11,6 @@ import pathlib
 import shutil
 import subprocess
 import threading
-import time
 import unittest
 
 from actor_routes_test import request
@@ -23,6 +22,7 @@ from waiting import wait_until
 
 DISK = "192m"
 RESERVE = 48 << 20
+SHARE = RESERVE * 3 // 2  # the first grower gets at least this much of such a disk
 MOUNT = 'mkdir -p "$0" && mount -t tmpfs -o size=' + DISK + ' tmpfs "$0" && exec "$@"'
 IN_OWN_NAMESPACE = ["unshare", "--mount", "--propagation", "private"]
 
@@ -45,6 +45,13 @@ def free_bytes(node):
 def leave_free(node, wanted):
     with open(ballast_of(node), "ab") as ballast:
         ballast.write(bytes(max(free_bytes(node) - wanted, 0)))
+
+
+def has_saved_stop(node):
+    """Of a group that has grown by its share. The lowest bit of the saved growth marks a stop."""
+    path = ballast_of(node).with_name("growth")
+    saved = path.read_bytes() if path.exists() else b""
+    return any((grown | 1).to_bytes(8) in saved for grown in range(SHARE, 4 * RESERVE, 1 << 20))
 
 
 def fill(node):
@@ -169,23 +176,34 @@ class NoisyTenantTest(unittest.TestCase):
     def write(self, name, body):
         return request(self.asked, "POST", f"/admin/v1/groups/records:{name}/command", body)
 
-    def flood(self, name, prefix=b""):
-        """Writes until nothing has been accepted for three seconds; returns the last rejection."""
-        def write_on(_):
-            accepted_at = time.monotonic()
+    def flood(self, name, at_least=1, prefix=b""):
+        """Writes until the group rejects a command after it has accepted `at_least` bytes. Returns
+        that rejection and the accepted bytes."""
+        accepted = []
+
+        def write_until_rejected():
             for _ in range(5000):
                 answer = self.write(name, prefix + os.urandom(1 << 18))
-                if answer.status == 200:
-                    accepted_at = time.monotonic()
-                    continue
-                self.assertEqual(answer.status, 507, answer.body)
-                if time.monotonic() - accepted_at > 3:
-                    return answer.body.decode()
-                time.sleep(0.1)
+                if answer.status != 200:
+                    self.assertEqual(answer.status, 507, answer.body)
+                    return sum(accepted) >= at_least and answer.body.decode()
+                accepted.append(1 << 18)
             raise AssertionError("the group is never stopped")
 
+        def write_on(_):
+            return wait_until(write_until_rejected, "the group gets its share", poll_s=0.1)
+
         with concurrent.futures.ThreadPoolExecutor(8) as pool:
-            return list(pool.map(write_on, range(8)))[-1]
+            return list(pool.map(write_on, range(8)))[-1], sum(accepted)
+
+    def flood_until_stopped(self, name):
+        """A stop can end when the node compacts its log. So a ballast leaves too little space for
+        the group even without any log."""
+        free_before = free_bytes(self.tight)
+        rejection, grown = self.flood(name, SHARE)
+        ballast_of(self.tight).write_bytes(bytes(max(free_before - grown - RESERVE * 7 // 4, 0)))
+        wait_until(lambda: self.stopped() == [f"records:{name}"], "health names the group")
+        return rejection
 
     @contextlib.contextmanager
     def quiet_tenant(self):
@@ -218,9 +236,7 @@ class NoisyTenantTest(unittest.TestCase):
         for name in "first", "second":
             self.cluster.transfer(f"records:{name}", self.asked)
         with self.quiet_tenant():
-            self.assertIn("the disk of node 1 is nearly full", self.flood("first"))
-            self.assertLess(free_bytes(self.tight), RESERVE * 9 // 4)
-            self.assertEqual(self.stopped(), ["records:first"])
+            self.assertIn("the disk of node 1 is nearly full", self.flood_until_stopped("first"))
             self.assertIn("group records:first has grown by", self.ctl("doctor"))
             self.assertEqual(self.write("second", b"note").status, 200)
             self.flood("second")
@@ -243,8 +259,9 @@ class NoisyTenantTest(unittest.TestCase):
         for name in "first", "quiet":
             self.ctl("group", "create", f"records:{name}")
         with self.quiet_tenant():
-            self.flood("first")
-            self.flood("first", b"lie")
+            self.flood_until_stopped("first")
+            self.flood("first", prefix=b"lie")
+        wait_until(lambda: has_saved_stop(node), "the node saves the stop")
         node.kill()
         self.cluster.start()
         wait_until(lambda: self.stopped() == ["records:first"], "the same group is stopped")
@@ -268,8 +285,8 @@ class NoisyTenantTest(unittest.TestCase):
         self.start(1, small=1)
         with self.quiet_tenant():
             self.assertEqual(self.write("first", b"hoard" + os.urandom(1 << 18)).status, 200)
-            wait_until(lambda: free_bytes(self.tight) < RESERVE * 11 // 8, "a nearly full disk")
-            for _ in range(1000):
+            wait_until(lambda: free_bytes(self.tight) < RESERVE * 5 // 4, "a nearly full disk")
+            for _ in range(3000):
                 self.assertEqual(self.write("second", b"note").status, 200)
         self.assertEqual(self.stopped(), ["records:first"])
         self.assertEqual(self.write("first", b"clear").status, 200)
@@ -277,12 +294,20 @@ class NoisyTenantTest(unittest.TestCase):
 
     def test_records_expire_on_full_disks_and_writes_resume(self):
         self.start(3, small=3)
-        self.flood("first")
-        for node in self.cluster.nodes:
-            leave_free(node, RESERVE * 3 // 4)
-        wait_until(lambda: not any(node.is_ready() for node in self.cluster.nodes), "full disks")
-        wait_until(lambda: self.write("quiet", b"note").status == 507, "writes are rejected")
+        self.flood("first", SHARE)
+
+        def are_full():
+            # Again each time, because the nodes compact their logs.
+            for node in self.cluster.nodes:
+                leave_free(node, RESERVE * 3 // 4)
+            return (not any(node.is_ready() for node in self.cluster.nodes)
+                    and self.write("quiet", b"note").status == 507)
+
+        wait_until(are_full, "full disks reject writes")
         wait_until(lambda: self.write("first", b"clear in a second").status == 200, "a deletion")
+        query = "/admin/v1/groups/records:first/query"
+        wait_until(lambda: request(self.asked, "POST", query, b"").body.strip() == b"empty",
+                   "the records expire")
         wait_until(lambda: all(node.is_ready() for node in self.cluster.nodes), "free space")
         wait_until(lambda: self.write("quiet", b"note").status == 200, "writes resume")
         wait_until(lambda: self.write("first", b"note").status == 200, "also for the noisy tenant")
