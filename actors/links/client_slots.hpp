@@ -50,6 +50,7 @@ class client_slots : public std::enable_shared_from_this<client_slots> {
   [[nodiscard]] bool make_room();
   [[nodiscard]] std::shared_ptr<client_slot> open(std::string_view address);
   [[nodiscard]] std::size_t slots_max() const { return limits_.slots_max; }
+  [[nodiscard]] bool is_full() const { return open_ >= limits_.slots_max; }
 
  private:
   friend class client_slot;

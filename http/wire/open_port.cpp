@@ -14,9 +14,11 @@ namespace {
 
 /// For example when file descriptors run out: accepting again at once would spin.
 constexpr std::chrono::milliseconds accept_pause{100};
-/// A busy thread comes back to the port only every few milliseconds. With one connection each time,
-/// a new client would wait for seconds in the kernel's queue behind another tenant's burst.
-constexpr int accepts_at_once = 16;
+/// A thread with thousands of busy connections comes back to the port only a few times a second.
+/// If it took few each time, a new client would wait for seconds behind another tenant's burst.
+constexpr int accepts_at_once = 512;
+/// Each newcomer then displaces an earlier one, which needs a few rounds to send its first request.
+constexpr int accepts_when_full = 16;
 
 std::string reason_of(const actors::not_listening& failed, const open_port::place& where) {
   if (!failed.unresolved.empty()) {
@@ -78,7 +80,7 @@ void open_port::close(std::function<void()> then) {
 
 void open_port::accept(boost::asio::ip::tcp::acceptor& from) {
   if (is_closed_) return;
-  for (int taken = 0; taken < accepts_at_once; ++taken) {
+  for (int taken = 0; taken < (slots_->is_full() ? accepts_when_full : accepts_at_once); ++taken) {
     if (!slots_->make_room()) return accept_after(actors::client_slots::pause, from);
     auto& loop = actors::client_loop_for(io_, accepts_);
     tcp_socket socket(boost::asio::make_strand(loop.get_executor()));
