@@ -98,6 +98,12 @@ bool peer_table::learn(const codec::member_record& record) {
   if (is_new || record.added > node.added) {
     // Added again: whatever data directory it had before counts for nothing.
     node = {record.address.empty() ? node.address : record.address, record.added, 0, false};
+    std::erase_if(rejections_, [&](const auto& each) {
+      const auto& old = each.second;
+      const bool is_for_membership =
+          old.reason == rejection_reason::not_member || old.reason == rejection_reason::lost_data;
+      return old.peer == record.id && !old.is_by_peer && is_for_membership;
+    });
     return true;
   }
   const bool is_back = std::exchange(node.removed, false);

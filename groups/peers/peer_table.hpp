@@ -137,8 +137,8 @@ class peer_table : public replica_table {
 
   /// At most 64 are kept, as any process that reaches the port can cause them; more are dropped.
   void note(rejection what, clock::time_point now = clock::now());
-  /// Those of the last 10 s, unless the same process has been accepted since. A fenced node lists
-  /// only that by its rescuer, which causes all others.
+  /// Those of the last 10 s, unless the same process has been accepted since, or its node has been
+  /// added or replaced. A fenced node lists only that by its rescuer, which causes all others.
   [[nodiscard]] std::vector<rejection> rejections(clock::time_point now = clock::now()) const;
   [[nodiscard]] std::vector<std::string> rejection_messages() const;
 

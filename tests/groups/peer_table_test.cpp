@@ -58,6 +58,23 @@ TEST_CASE("a rejection is reported until the same process is accepted, or for 10
   CHECK(table.rejections(start + 11s).empty());
 }
 
+TEST_CASE("a rejection for membership is no longer reported once the node has been added") {
+  auto table = table_of_three();
+  REQUIRE_FALSE(table.admit(hello_of_three()));
+  for (const auto node : {three, node_id{4}}) {
+    const auto rejected = table.admit({node, 44, codec::newest_group_level, {}, "h:4", 1});
+    REQUIRE(rejected);
+    table.note(*rejected);
+  }
+  REQUIRE(table.rejections().size() == 2);
+  table.learn_of({{node_id{4}, "h:4", 1000}});
+  const auto left = table.rejections();
+  REQUIRE(left.size() == 1);
+  CHECK(left.front().reason == rejection_reason::lost_data);
+  table.learn_of({{three, "h:3", 1000}});
+  CHECK(table.rejections().empty());
+}
+
 TEST_CASE("Raft messages pass only from an accepted process, and only within one founding") {
   auto table = table_of_three();
   const auto now = groups::peer_table::clock::now();

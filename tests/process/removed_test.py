@@ -128,7 +128,7 @@ class ReplaceTest(Members):
 
         self.lose(node)
         unfinished = ctl(others, "member", "replace", "2", timeout="4")
-        self.assertEqual(unfinished.returncode, 3)
+        self.assertEqual(unfinished.returncode, 3, unfinished.stderr)
         self.assertIn("waiting for node 2", unfinished.stdout.decode())
         node.start()
         self.cluster.wait_ready([node])
