@@ -95,12 +95,11 @@ class space_check {
            actors::judge_deletion(space_, growth_, bytes) == growth_verdict::goes_on;
   }
 
-  /// Near the reserve, the expiries of a stopped group pass until they have made it grow. The first
-  /// waits for the group's earlier writes, which would otherwise count against it.
+  /// The expiries of a stopped group pass until they have made it grow. The first waits for the
+  /// group's earlier writes, which would otherwise count against it.
   [[nodiscard]] bool excuses_expiry() {
+    if (!growth_.is_stopped || replica_.spec.gate) return true;
     const auto reserve = actors::disk_room::reserve_of(space_);
-    const bool is_near = space_.free_bytes < reserve + (reserve / 4) + growth_.recent_bytes;
-    if (!is_near || !growth_.is_stopped || replica_.spec.gate) return true;
     if (growth_.excused_bytes > 0) return growth_.excused_growth_bytes <= reserve / 16;
     if (growth_.recent_bytes > reserve / 64) return false;
     room_.growth.excuse(replica_.spec.id, 1);
