@@ -100,7 +100,9 @@ class ShardedRescueTest(unittest.TestCase):
         for node in lost:
             node.kill()
         behind.start()
-        wait_until(lambda: rescue_view(behind, DIRECTORY).get("reached") == [1, 2, 3], "links")
+        # Each direction has its own connection, and the node that is asked plans the rescue.
+        wait_until(lambda: all(rescue_view(node, DIRECTORY).get("reached") == [1, 2, 3]
+                               for node in (first, behind)), "links")
 
         with port_forward(first) as only_first:
             done = cluster.try_ctl("rescue", "--yes", at=only_first)
