@@ -123,7 +123,7 @@ class ReplaceTest(Members):
         self.lose(node)
         node.flags = ["--join"]
         node.start()
-        self.member(others, "replace", "2")
+        self.assertNotIn("nothing to do", self.member(others, "replace", "2"))
         self.assertEqual(self.voters(others), all_voters)
 
         self.lose(node)

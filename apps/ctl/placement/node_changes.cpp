@@ -320,16 +320,15 @@ raft::expected<bool, failure> replace_voter(session& s, std::uint64_t id,
   // A step can also be pending for another reason, such as the start of the cluster.
   const auto view =
       best_view(s, group_target(std::string(codec::directory_group_name)) + "/members");
-  if (!view) return raft::unexpected(view.error());
-  const bool votes = std::ranges::any_of(view->at("members"), [id](const json& member) {
-    return member.at("id") == id && member.at("role") == "voter";
-  });
+  const bool votes = view && std::ranges::any_of(view->at("members"), [id](const json& member) {
+                       return member.at("id") == id && member.at("role") == "voter";
+                     });
   if (*added && !votes) {
     progress_lines(s).show("waiting for " + node_text(id) +
                            " to catch up: it must run with an empty data directory and --join");
   }
   auto promoted = change_roles(s, {}, {{member_op::promote, id, {}, false}}, {});
-  if (promoted) return !votes;
+  if (promoted) return !votes || *promoted;
   if (promoted.error().code != "not_caught_up") return promoted;
   return raft::unexpected<failure>(
       {exit_unreachable, node_text(id) +
