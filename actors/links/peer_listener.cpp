@@ -91,6 +91,10 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
 
   void close(const std::string& why) { connection_->close(why); }
 
+  /// Not at once, because welcoming records the peer's storage ID. That of a dead process would
+  /// lock out the node that has just been added in its place.
+  void review_at_next_frame() { needs_review_ = true; }
+
   [[nodiscard]] bool was_heard_within(std::chrono::milliseconds time) const {
     return std::chrono::steady_clock::now() - heard_at_.load() < time;
   }
@@ -211,6 +215,12 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   void on_frame(codec::frame_kind kind, const raft::bytes& body) {
     heard_at_ = std::chrono::steady_clock::now();
     if (!greeted_) return transcript_ ? on_proof(kind, body) : on_hello(kind, body);
+    if (needs_review_ && needs_review_.exchange(false)) {
+      auto said = hello_;
+      said.level = codec::newest_group_level;  // it may have risen since the hello
+      const auto refused = service_->welcome(said);
+      if (refused.code != error_code::ok) return connection_->close(refused.message);
+    }
     if (!peer_.is_none() && (!is_trusted() || !service_->heard(hello_))) {
       return connection_->close("this process is no longer accepted");
     }
@@ -507,6 +517,7 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   proof_result proof_ = proof_result::unsupported;
   std::string user_;
   std::atomic<std::chrono::steady_clock::time_point> heard_at_{};
+  std::atomic<bool> needs_review_ = false;
 
   std::mutex replying_;
   frame_batch replies_{codec::frame_kind::replies};
@@ -610,7 +621,7 @@ class peer_listener::acceptor : public std::enable_shared_from_this<acceptor> {
   void review_members() {
     auto moment = std::make_shared<boost::asio::steady_timer>(io_, review_after);
     moment->async_wait([self = shared_from_this(), moment](auto failed) {
-      if (!failed) self->close_unwelcome();
+      if (!failed) self->mark_for_review();
     });
   }
 
@@ -732,17 +743,12 @@ class peer_listener::acceptor : public std::enable_shared_from_this<acceptor> {
     codec::hello said;
   };
 
-  void close_unwelcome() {
+  void mark_for_review() {
     std::unique_lock lock(guard_);
     const auto members = last_starts_;
     lock.unlock();
     for (const auto& [node, last] : members) {
-      const auto connection = last.connection.lock();
-      if (!connection) continue;
-      auto said = last.said;
-      said.level = codec::newest_group_level;  // it may have risen since the hello
-      const auto refused = service_->welcome(said);
-      if (refused.code != error_code::ok) connection->close(refused.message);
+      if (const auto connection = last.connection.lock()) connection->review_at_next_frame();
     }
   }
 

@@ -469,10 +469,15 @@ TEST_CASE("a member that left is disconnected, and hears why when it comes back"
   member.node = raft::node_id{2};
   listener_rig r({}, member);
   r.listener->review_members();
+  r.io.run_for(1500ms);
+  CHECK(r.service->welcomes == 1);  // a silent one may be dead, and replaced by now
+  r.say(codec::frame_kind::ping, {});
   REQUIRE(r.run_until([&] { return r.service->welcomes == 2; }));
   CHECK_FALSE(r.closed);
   r.service->refusal = {error_code::unknown_peer, "node 2 is no member", {}};
   r.listener->review_members();
+  r.io.run_for(1500ms);
+  r.say(codec::frame_kind::ping, {});
   CHECK(r.run_until([&] { return r.closed; }));
 }
 
