@@ -70,7 +70,9 @@ TEST_CASE("a node out of memory or descriptors applies nothing and does not reje
   });
   CHECK(r.apply([] {}).success);
   CHECK(r.write->read_status().code() == lacking);
-  CHECK(r.write->read_status().message().starts_with("entry 2: "));
+  // The memory is free again after bad_alloc, so the command is to blame.
+  CHECK(r.write->read_status().message().starts_with(shortage == 0 ? "it needs more than 25%"
+                                                                   : "entry 2: "));
   CHECK(r.commit() == lacking);
   CHECK(r.data.applied().is_none());
   CHECK(r.data.keys().empty());
