@@ -113,8 +113,8 @@ class peer_listener {
   /// Binds and listens. Empty on success, else what failed, e.g. "Address already in use".
   [[nodiscard]] std::string start();
   /// Who belongs here may have changed: a moment later, so that what is being answered still is,
-  /// the connections of members that are no longer welcome are closed. They hear why when they
-  /// return.
+  /// the connections of members that are no longer welcome are closed at their next frame. They
+  /// hear why when they return.
   void review_members();
   /// The bound port; differs from options.port when that was 0.
   [[nodiscard]] std::uint16_t port() const;
