@@ -87,6 +87,16 @@ void growth_table::excuse(raft::group_id group, std::uint64_t bytes) {
   excused.excused_bytes += bytes;
 }
 
+std::uint64_t growth_table::growth_while_expiring(raft::group_id group) {
+  const std::scoped_lock lock(guard_);
+  const auto found = rows_.find(group);
+  if (found == rows_.end() || !found->second.stopped_at) return 0;
+  const auto grown = found->second.grown_bytes();
+  const auto before = found->second.grown_when_expiring.value_or(grown);
+  found->second.grown_when_expiring = before;
+  return grown - std::min(grown, before);
+}
+
 std::vector<raft::node_id> growth_table::peers_stopping(raft::group_id group,
                                                         time_point now) const {
   std::vector<raft::node_id> found;
@@ -141,6 +151,7 @@ void growth_table::review(const persistence::free_space& space, time_point now) 
     } else if (each.stopped_at && now >= *each.stopped_at + stop_time_min) {
       each.stopped_at.reset();
       each.excused_bytes = 0;
+      each.grown_when_expiring.reset();
     }
   }
   std::erase_if(rows_, [now](const auto& item) {

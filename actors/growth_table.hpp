@@ -36,6 +36,8 @@ class growth_table {
   void stop(raft::group_id group, time_point now);
   /// Commands of a stopped group have passed as deletions.
   void excuse(raft::group_id group, std::uint64_t bytes);
+  /// The net growth of a stopped group since the first call during this stop.
+  [[nodiscard]] std::uint64_t growth_while_expiring(raft::group_id group);
   /// Takes no lock. If it is false, peers_stopping() is empty for every group.
   [[nodiscard]] bool has_peer_stops() const { return has_peer_stops_; }
   /// The other nodes that have stopped the group.
@@ -54,7 +56,8 @@ class growth_table {
   void review(const persistence::free_space& space, time_point now);
   /// The growth of the stopped groups.
   [[nodiscard]] bytes_by_group stopped() const;
-  /// The growth of all groups, in whole MiB, so that it changes seldom.
+  /// The growth of all groups, in whole MiB, so that it changes seldom. The lowest bit is set for a
+  /// group that is stopped.
   [[nodiscard]] bytes_by_group grown() const;
   /// Takes over what grown() returned before a restart.
   void restore(const bytes_by_group& grown);
@@ -78,6 +81,7 @@ class growth_table {
     std::optional<time_point> stopped_at{};
     std::uint64_t excused_bytes = 0;
     std::uint64_t grown_when_excused = 0;
+    std::optional<std::uint64_t> grown_when_expiring{};
 
     [[nodiscard]] std::uint64_t grown_bytes() const { return put_bytes - freed_bytes; }
     [[nodiscard]] double recent_at(time_point now) const;

@@ -96,15 +96,12 @@ class space_check {
   }
 
   /// Each expiry of a stopped group waits for its earlier writes, which the free space may not show
-  /// yet. Near the reserve, they pass only until they have made the group grow.
+  /// yet. They pass until they have made the group grow.
   [[nodiscard]] bool excuses_expiry() {
     if (!growth_.is_stopped || replica_.spec.gate) return true;
     const auto reserve = actors::disk_room::reserve_of(space_);
     if (growth_.recent_bytes > reserve / 64) return false;
-    if (space_.free_bytes >= reserve + (reserve / 2)) return true;
-    if (growth_.excused_bytes > 0) return growth_.excused_growth_bytes <= reserve / 16;
-    room_.growth.excuse(replica_.spec.id, 1);
-    return true;
+    return room_.growth.growth_while_expiring(replica_.spec.id) <= reserve / 16;
   }
 
   void take(std::uint64_t bytes) { taken_bytes_ += bytes; }

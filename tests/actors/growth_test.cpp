@@ -372,6 +372,23 @@ TEST_CASE("growth: leaders stop before followers drop, also for deletions that a
   CHECK(judge_deletion(with_free(1.5), excused, 100) == growth_verdict::dropped);
 }
 
+TEST_CASE("growth: writes that arrive after a deletion do not count against expiries") {
+  growth_table table;
+  const group_id group{7};
+  table.count(group, 0, 3 * reserve, with_free(1.5), start);
+  REQUIRE(table.of(group, start).is_stopped);
+  table.excuse(group, 100);
+  table.count(group, 0, reserve, with_free(1.4), start);
+  CHECK(table.growth_while_expiring(group) == 0);
+  table.count(group, 0, 5 * mib, with_free(1.4), start + 3s);
+  CHECK(table.growth_while_expiring(group) == 5 * mib);
+
+  table.review(with_free(3.9), start + 1min);
+  REQUIRE_FALSE(table.of(group, start + 1min).is_stopped);
+  table.count(group, 0, 4 * reserve, with_free(1.4), start + 1min);
+  CHECK(table.growth_while_expiring(group) == 0);
+}
+
 TEST_CASE("growth: a snapshot may not fill the disk, unless it replaces as much") {
   CHECK(actors::has_space_for_snapshot(with_free(4), 2 * reserve, 0));
   CHECK_FALSE(actors::has_space_for_snapshot(with_free(3), 2 * reserve, 0));

@@ -285,7 +285,7 @@ class NoisyTenantTest(unittest.TestCase):
         self.start(1, small=1)
         with self.quiet_tenant():
             self.assertEqual(self.write("first", b"hoard" + os.urandom(1 << 18)).status, 200)
-            wait_until(lambda: free_bytes(self.tight) < RESERVE * 3 // 2, "a nearly full disk")
+            wait_until(lambda: self.stopped() == ["records:first"], "health names the group")
             for _ in range(3000):
                 self.assertEqual(self.write("second", b"note").status, 200)
         self.assertEqual(self.stopped(), ["records:first"])
