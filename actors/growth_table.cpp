@@ -91,10 +91,12 @@ std::uint64_t growth_table::growth_while_expiring(raft::group_id group) {
   const std::scoped_lock lock(guard_);
   const auto found = rows_.find(group);
   if (found == rows_.end() || !found->second.stopped_at) return 0;
-  const auto grown = found->second.grown_bytes();
-  const auto before = found->second.grown_when_expiring.value_or(grown);
-  found->second.grown_when_expiring = before;
-  return grown - std::min(grown, before);
+  auto& stopped = found->second;
+  const lowest_point now{stopped.grown_bytes(), stopped.put_bytes};
+  auto from = stopped.expiring_from.value_or(now);
+  if (now.grown_bytes <= from.grown_bytes) from = now;
+  stopped.expiring_from = from;
+  return std::min(now.grown_bytes - from.grown_bytes, now.put_bytes - from.put_bytes);
 }
 
 std::vector<raft::node_id> growth_table::peers_stopping(raft::group_id group,
@@ -145,13 +147,14 @@ void growth_table::review(const persistence::free_space& space, time_point now) 
     if (!is_disk_low(space)) {
       each.put_bytes = each.freed_bytes = each.settled_bytes = 0;
       each.size_before.reset();
+      each.expiring_from.reset();
     }
     if (judge_growth(space, each.growth_at(now), 0) != growth_verdict::goes_on) {
       stop(each, now);
     } else if (each.stopped_at && now >= *each.stopped_at + stop_time_min) {
       each.stopped_at.reset();
       each.excused_bytes = 0;
-      each.grown_when_expiring.reset();
+      each.expiring_from.reset();
     }
   }
   std::erase_if(rows_, [now](const auto& item) {

@@ -36,7 +36,8 @@ class growth_table {
   void stop(raft::group_id group, time_point now);
   /// Commands of a stopped group have passed as deletions.
   void excuse(raft::group_id group, std::uint64_t bytes);
-  /// The net growth of a stopped group since the first call during this stop.
+  /// The net growth of a stopped group from its lowest size at any call during this stop. It is at
+  /// most what the group has put since, because sizes are estimates.
   [[nodiscard]] std::uint64_t growth_while_expiring(raft::group_id group);
   /// Takes no lock. If it is false, peers_stopping() is empty for every group.
   [[nodiscard]] bool has_peer_stops() const { return has_peer_stops_; }
@@ -65,6 +66,10 @@ class growth_table {
   void note_peer_stops(raft::node_id peer, std::set<raft::group_id> groups, time_point now);
 
  private:
+  struct lowest_point {
+    std::uint64_t grown_bytes = 0;
+    std::uint64_t put_bytes = 0;
+  };
   struct row {
     std::uint64_t put_bytes = 0;  ///< since the disk became low
     /// The part of them that the last measurement has found not to be growth.
@@ -81,7 +86,7 @@ class growth_table {
     std::optional<time_point> stopped_at{};
     std::uint64_t excused_bytes = 0;
     std::uint64_t grown_when_excused = 0;
-    std::optional<std::uint64_t> grown_when_expiring{};
+    std::optional<lowest_point> expiring_from{};
 
     [[nodiscard]] std::uint64_t grown_bytes() const { return put_bytes - freed_bytes; }
     [[nodiscard]] double recent_at(time_point now) const;

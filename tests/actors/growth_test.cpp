@@ -389,6 +389,24 @@ TEST_CASE("growth: writes that arrive after a deletion do not count against expi
   CHECK(table.growth_while_expiring(group) == 0);
 }
 
+TEST_CASE("growth: expiries may not write back what was deleted, nor pay for an estimate") {
+  growth_table table;
+  const group_id group{7};
+  auto now = start;
+  const auto growth_at_size = [&](std::uint64_t size) {
+    now += 3s;
+    table.measure([size](group_id) { return std::optional(size); }, now);
+    return table.growth_while_expiring(group);
+  };
+  table.count(group, 0, 3 * reserve, with_free(1.5), now);
+  REQUIRE(growth_at_size(3 * reserve) == 0);
+  REQUIRE(growth_at_size(reserve) == 0);
+  REQUIRE(table.of(group, now).grown_bytes == reserve);
+  CHECK(growth_at_size(2 * reserve) == 0);
+  table.count(group, 0, 50 * mib, with_free(1.4), now);
+  CHECK(table.growth_while_expiring(group) == 50 * mib);
+}
+
 TEST_CASE("growth: a snapshot may not fill the disk, unless it replaces as much") {
   CHECK(actors::has_space_for_snapshot(with_free(4), 2 * reserve, 0));
   CHECK_FALSE(actors::has_space_for_snapshot(with_free(3), 2 * reserve, 0));

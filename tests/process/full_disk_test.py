@@ -288,7 +288,8 @@ class NoisyTenantTest(unittest.TestCase):
             wait_until(lambda: self.stopped() == ["records:first"], "health names the group")
             for _ in range(3000):
                 self.assertEqual(self.write("second", b"note").status, 200)
-        self.assertEqual(self.stopped(), ["records:first"])
+            # An early stop may be for its writes in flight, and end when they have landed.
+            wait_until(lambda: self.stopped() == ["records:first"], "the group is stopped again")
         self.assertEqual(self.write("first", b"clear").status, 200)
         self.await_writes("first")
 
