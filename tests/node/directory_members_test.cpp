@@ -227,7 +227,8 @@ TEST_CASE("a program that has only an app replaces a disk") {
   c.start(lost);
   add_shop(c.at(3));
   REQUIRE(c.at(1).add_node(lost, c.members().at(lost)).get().message.empty());
-  await_records(c.at(3), ids({1, 2, 3}), 3);
+  // Not on node 3, which first replays the records from before its removal.
+  await_records(c.at(1), ids({1, 2, 3}), 3);
   c.stop(node_id{1});
   await_sum(c.at(3), "7", "shop:1");
 }
