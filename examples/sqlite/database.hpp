@@ -50,7 +50,7 @@ class connection {
     done = execute(sql.c_str());
     if (!done.success) return done;
     sqlite3_set_authorizer(db_, nullptr, nullptr);
-    const auto committed = execute("commit");
+    auto committed = execute("commit");
     if (!committed.success) return committed;
     file_->erase_free_pages();
     if (sql.starts_with(shrink_mark) && changes_.added_pages > 0) {
