@@ -76,8 +76,9 @@ class membership_plan {
   [[nodiscard]] virtual bool awaits_start() const { return false; }
   /// Whether a rescue came before the group's start. A lost group may then have had the same name.
   [[nodiscard]] virtual bool follows_rescue() const { return false; }
-  /// For the leader, with a committed entry. The report may be lost.
-  virtual void report_start(raft::log_position /*entry*/) {}
+  /// For the leader, with a committed entry. The report may be lost. True if an earlier one has
+  /// succeeded, which awaits_start() does not show while this node's view is behind.
+  virtual bool report_start(raft::log_position /*entry*/) { return false; }
 };
 
 /// Thread-safe and non-blocking. The answers come from this node's view, which may be old.

@@ -78,9 +78,12 @@ bool reconciler::follows_rescue() const {
   return follows && directory_supports(*groups_, codec::feature::rescue_leaps);
 }
 
-void reconciler::report_start(raft::log_position entry) {
+bool reconciler::report_start(raft::log_position entry) {
   cluster_->propose(placement::report_started{spec_.id, entry}, std::nullopt,
-                    [](const directory_result&) {});
+                    [is_recorded = is_start_recorded_](const directory_result& r) {
+                      if (r.why.code == error_code::ok) *is_recorded = true;
+                    });
+  return *is_start_recorded_;
 }
 
 /// One report is in flight at a time. next_step() repeats it until the directory has it.

@@ -4,6 +4,7 @@
 // when to look again. Independent of how a step is carried out. docs/internals/placement.md.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -31,7 +32,7 @@ class reconciler final : public membership_plan {
   [[nodiscard]] bool is_on_every_node() const override;
   [[nodiscard]] bool awaits_start() const override;
   [[nodiscard]] bool follows_rescue() const override;
-  void report_start(raft::log_position entry) override;
+  bool report_start(raft::log_position entry) override;
 
  private:
   /// Thesis §4.2.1: a learner has caught up if it gets, within one election timeout, everything
@@ -57,6 +58,8 @@ class reconciler final : public membership_plan {
   actors::backoff pauses_;  ///< between looks while the leader waits
   /// The generation last reported to the directory; the pointer expires with the response.
   std::pair<placement::generation, std::weak_ptr<void>> reporting_;
+  const std::shared_ptr<std::atomic<bool>> is_start_recorded_ =
+      std::make_shared<std::atomic<bool>>(false);
   std::optional<round> round_;
   clock::time_point next_hand_over_{};  ///< at the earliest
   std::uint32_t hand_overs_ = 0;        ///< each attempt takes another successor

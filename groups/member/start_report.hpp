@@ -48,7 +48,7 @@ class start_report {
   /// Call it after the core's output has been handled.
   void flushed(clock::time_point now) {
     if (now < next_deadline()) return;
-    plan_->report_start(committed_);
+    if (plan_->report_start(committed_)) holds_requests_ = false;
     repeat_at_ = now + replica_.facts().election_timeout();
   }
   /// The latest time for the next flush, also in a quiesced group.

@@ -19,6 +19,8 @@ add_test(NAME "simulation_cluster: the same seed gives the same run"
          COMMAND troupe_simulate_cluster --seeds 1..12 --twice)
 add_test(NAME "simulation_cluster: an idle leader whose disk is full hands over"
          COMMAND troupe_simulate_cluster --seeds 651)
+add_test(NAME "simulation_cluster: a shard starts while its leader's directory is behind"
+         COMMAND troupe_simulate_cluster --seeds 921)
 foreach(incident broken_link changing_members churning_tenants forgotten_pause full_disk
                  hanging_disk idle_directory leased_tenant lost_machine lost_workers never_started
                  racing_workers removed_processor removed_tenant removed_worker_app rolled_back_node
