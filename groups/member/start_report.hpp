@@ -32,7 +32,9 @@ class start_report {
   void look_again() {
     is_awaited_ = plan_ != nullptr && plan_->awaits_start();
     holds_requests_ = holds_requests_ && is_awaited_;
-    first_index_ = raft::log_index{is_awaited_ && plan_->follows_rescue() ? index_margin : 1};
+    // A shard that may have served requests must not leap.
+    const bool leaps = is_awaited_ && !is_acknowledged_ && plan_->follows_rescue();
+    first_index_ = raft::log_index{leaps ? index_margin : 1};
   }
   [[nodiscard]] bool holds_requests() const { return holds_requests_; }
 
@@ -48,7 +50,8 @@ class start_report {
   /// Call it after the core's output has been handled.
   void flushed(clock::time_point now) {
     if (now < next_deadline()) return;
-    if (plan_->report_start(committed_)) holds_requests_ = false;
+    is_acknowledged_ = plan_->report_start(committed_);
+    holds_requests_ = holds_requests_ && !is_acknowledged_;
     repeat_at_ = now + replica_.facts().election_timeout();
   }
   /// The latest time for the next flush, also in a quiesced group.
@@ -61,6 +64,7 @@ class start_report {
   const replica_parts& replica_;
   membership_plan* plan_;
   bool is_awaited_ = false;
+  bool is_acknowledged_ = false;  ///< reports go on, because a rescue may lose the record
   bool holds_requests_ = false;
   raft::log_index first_index_{1};  ///< the lowest that is reported
   raft::log_position committed_;
