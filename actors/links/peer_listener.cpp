@@ -8,12 +8,14 @@
 #include <set>
 
 #include "actors/contained.hpp"
+#include "actors/io_scheduler.hpp"
 #include "actors/links/client_slots.hpp"
 #include "actors/links/frame_batch.hpp"
 #include "actors/links/frame_connection.hpp"
 #include "actors/links/listening.hpp"
 #include "actors/links/memory_budget.hpp"
 #include "actors/links/pending_requests.hpp"
+#include "actors/links/request_backlog.hpp"
 #include "actors/logging.hpp"
 #include "codec/address.hpp"
 #include "codec/cluster_name.hpp"
@@ -74,6 +76,7 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
             self->log_refusal(why);
           }
           self->slot_->close();
+          self->backlog_.clear();
           gone();
           if (self->greeted_) self->service_->closed(self->number);
         },
@@ -254,15 +257,14 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
     const auto by = codec::decode_credentials(body.view());
     if (!by) return connection_->close("bad hello: " + by.error().what);
     user_ = by->user;  // used only if the check succeeds
-    options_.check_client(*by, address(),
-                          [self = shared_from_this(), said = *said](const error& refused) {
-                            self->connection_->post([self, said, refused] {
-                              const bool names_user =
-                                  refused.code == error_code::ok && !refused.message.empty();
-                              if (names_user) self->user_ = refused.message;
-                              self->greet(said, names_user ? error{} : refused);
-                            });
-                          });
+    options_.check_client(
+        *by, address(), [self = shared_from_this(), said = *said](const error& refused) {
+          self->connection_->post([self, said, refused] {
+            const bool names_user = refused.code == error_code::ok && !refused.message.empty();
+            if (names_user) self->user_ = refused.message;
+            self->greet(said, names_user ? error{} : refused);
+          });
+        });
   }
 
   void on_node_hello(const codec::hello& said, const raft::bytes& body) {
@@ -452,8 +454,9 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
     const auto refused = count(*arrived, has_memory);
     if (is_client()) refuse_questions_of_nodes(*arrived);
     if (!arrived->empty()) {
-      const auto answers = answers_to(*arrived, std::move(memory));
-      service_->requests(std::move(*arrived), answers);
+      auto answers = answers_to(*arrived, std::move(memory));
+      backlog_.add(std::move(*arrived), std::move(answers));
+      serve_backlog();
     }
     if (refused.empty()) return;
     // After `overloaded` a client would try no other node.
@@ -462,6 +465,15 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
                                       " pending requests on one connection"
                                 : std::string(has_slot ? no_memory : no_slot);
     for (const auto id : refused) reply(refusal(id, code, why), counted::no);
+  }
+
+  void serve_backlog() {
+    if (!backlog_.serve(*service_)) return;
+    connection_->post([self = shared_from_this()] {
+      const serves_woken actors;
+      self->backlog_.next_turn();
+      self->serve_backlog();
+    });
   }
 
   /// The connection counts for the group that it has addressed last.
@@ -507,7 +519,7 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   admission admit_;
   const std::shared_ptr<client_slot> slot_;  ///< a node closes it with its hello
   bool is_leaving_ = false;                  ///< it has lost its slot
-  bool has_spoken_ = false;  ///< nothing more is decoded until it is greeted
+  bool has_spoken_ = false;                  ///< nothing more is decoded until it is greeted
   bool greeted_ = false;
   /// Of the reply to the hello. An earlier protocol gets a rejection in the form that it reads.
   std::uint32_t protocol_ = codec::protocol_version;
@@ -518,6 +530,7 @@ class session : public reply_sink, public std::enable_shared_from_this<session> 
   std::string user_;
   std::atomic<std::chrono::steady_clock::time_point> heard_at_{};
   std::atomic<bool> needs_review_ = false;
+  request_backlog backlog_;
 
   std::mutex replying_;
   frame_batch replies_{codec::frame_kind::replies};

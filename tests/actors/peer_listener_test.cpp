@@ -10,9 +10,12 @@
 #include <catch2/catch.hpp>
 #include <deque>
 #include <optional>
+#include <ranges>
 #include <set>
+#include <thread>
 
 #include "actors/links/memory_budget.hpp"
+#include "actors/links/request_backlog.hpp"
 #include "codec/frame.hpp"
 #include "codec/frame_reader.hpp"
 
@@ -33,6 +36,7 @@ struct patient_service : actors::peer_service {
                 const std::shared_ptr<actors::reply_sink>& from) override {
     for (const auto& r : arrived) asked.push_back(r.id);
     sink = from;
+    std::this_thread::sleep_for(cost);
   }
   void closed(std::uint64_t) override { ++closed_connections; }
   void answer(std::uint64_t id, std::size_t bytes) const {
@@ -44,7 +48,8 @@ struct patient_service : actors::peer_service {
 
   std::vector<std::uint64_t> asked;
   std::shared_ptr<actors::reply_sink> sink;
-  error refusal;  ///< of members; code ok: they are welcome
+  error refusal;                     ///< of members; code ok: they are welcome
+  std::chrono::microseconds cost{};  ///< of each call of requests()
   int welcomes = 0;
   int closed_connections = 0;
 };
@@ -97,6 +102,7 @@ struct listener_rig {
         greeted = true;
         greeting = *codec::decode_hello_reply((*next)->body.view());
       }
+      has_pong = has_pong || (*next)->kind == codec::frame_kind::pong;
       if ((*next)->kind != codec::frame_kind::replies) continue;
       const auto replies = codec::decode_replies((*next)->body);
       REQUIRE(replies);
@@ -132,6 +138,7 @@ struct listener_rig {
   std::string group = "g";  ///< that is asked
   codec::hello_reply greeting;
   bool greeted = false;
+  bool has_pong = false;
   bool closed = false;
 };
 
@@ -171,6 +178,36 @@ TEST_CASE("few answers leave together, at the end of the turn") {
   });
   REQUIRE(r.run_until([&] { return r.heard == 10; }));
   CHECK(early == 0);
+}
+
+TEST_CASE("a burst of requests keeps its order, and does not hold up a ping") {
+  const std::uint64_t frames = GENERATE(1, 100);
+  constexpr std::uint64_t total = 2'000;
+  listener_rig r;
+  r.service->cost = actors::request_backlog::turn_time;
+  for (std::uint64_t i = 0; i < frames; ++i) r.ask(1 + (i * total / frames), total / frames);
+  r.say(codec::frame_kind::ping, {});
+  REQUIRE(r.run_until([&] { return r.has_pong; }));
+  CHECK(r.service->asked.size() < total);
+  REQUIRE(r.run_until_asked(total));
+  CHECK(std::ranges::equal(r.service->asked, std::views::iota(std::uint64_t{1}, total + 1)));
+}
+
+TEST_CASE("the rest of a burst ends with its connection") {
+  const auto memory = std::make_shared<actors::memory_budget>(64U << 20U);
+  actors::listener_options o;
+  o.client_memory = memory;
+  listener_rig r(o);
+  r.service->cost = actors::request_backlog::turn_time;
+  r.ask(1, 2'000);
+  r.client.shutdown(tcp::socket::shutdown_send);
+  REQUIRE(r.run_until([&] { return r.service->closed_connections == 1; }));
+  const auto asked = r.service->asked.size();
+  CHECK(asked < 2'000);
+  r.service->sink = nullptr;
+  r.io.poll();
+  CHECK(r.service->asked.size() == asked);
+  CHECK(memory->used_bytes() == 0);
 }
 
 TEST_CASE("a client that is slow to read hears each answer once") {
