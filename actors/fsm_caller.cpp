@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <deque>
-#include <map>
 
 #include "actors/alarm.hpp"
 #include "actors/applying/apply_gate.hpp"
 #include "actors/applying/control_entry.hpp"
 #include "actors/applying/late_apply.hpp"
+#include "actors/applying/parked_queries.hpp"
 #include "actors/direct.hpp"
 #include "actors/logging.hpp"
 #include "persistence/memory_share.hpp"
@@ -18,7 +18,7 @@
 namespace troupe::actors {
 namespace {
 
-/// A sweep looks at every waiting request, so it is not run for each deadline.
+/// A sweep looks at every waiting proposal, so it is not run for each deadline.
 constexpr std::chrono::milliseconds sweep_interval{100};
 /// The ticker keeps an actor alive until its wake-up, so none is set further ahead.
 constexpr std::chrono::milliseconds sweep_interval_max{1000};
@@ -44,12 +44,12 @@ struct caller_state {
   std::optional<apply_gate> gate;
   std::optional<leadership> elected;  ///< held back until an entry of its term is applied
   raft::log_index applied;
-  raft::term applied_term;  ///< none until this actor has applied an entry
+  raft::term applied_term;                ///< none until this actor has applied an entry
   std::deque<raft::entry_ptr> queued;     ///< committed, not yet given to the processor
   std::vector<raft::entry_ptr> applying;  ///< with the processor now
   clock::time_point handed_over;          ///< when `applying` was
   std::deque<waiting_at> proposals;       ///< ascending by index
-  std::multimap<raft::log_index, waiting_query> queries;
+  parked_queries queries;
   /// The queries that the processor has, if an operator may abandon it; see end_pause().
   std::vector<std::weak_ptr<promise>> asked;
   alarm next_sweep;  ///< also for entries that are applied late
@@ -174,14 +174,10 @@ bool may_serve_queries(const caller_state& state) {
 
 void serve_ready_queries(self_pointer self) {
   auto& state = self->state;
-  if (state.queries.empty() || state.queries.begin()->first > state.applied) return;
+  if (state.queries.empty() || state.queries.first_needed() > state.applied) return;
   // No message says when the processor is free.
   if (!may_serve_queries(state)) return sweep_by(self, self->clock().now());
-  const auto end = state.queries.upper_bound(state.applied);
-  std::vector<waiting_query> ready;
-  for (auto it = state.queries.begin(); it != end; ++it) ready.push_back(std::move(it->second));
-  state.queries.erase(state.queries.begin(), end);
-  ask_processor(state, std::move(ready));
+  ask_processor(state, state.queries.take_ready(state.applied));
 }
 
 /// A new leader's state holds every acknowledged command only once it has applied an entry of its
@@ -361,7 +357,7 @@ void apply_without_processor(self_pointer self) {
 void pass_over_queued(self_pointer self) {
   auto& state = self->state;
   state.last_late = {};
-  std::erase_if(state.queries, [](const auto& one) { return one.second.after.has_value(); });
+  state.queries.drop_if([](const waiting_query& one) { return one.after.has_value(); });
   auto unknown = reply::refused("the replica on this node has stopped applying; others may not");
   unknown.code = error_code::outcome_unknown;
   send_urgent(state.options.member, applied{state.queued.back()->last(), {}});
@@ -444,15 +440,8 @@ void expire(self_pointer self) {
                           "not applied in time; it may still be applied");
     return true;
   });
-  auto first_query_deadline = clock::time_point::max();
-  std::erase_if(state.queries, [&](const auto& waiting) {
-    const auto& query = waiting.second;
-    if (query.done->is_abandoned()) return true;
-    if (query.deadline > now) {
-      first_query_deadline = std::min(first_query_deadline, query.deadline);
-      return false;
-    }
-    if (query.after && *query.after >= state.applied && waiting.first == first_index_for(query)) {
+  for (const auto& [needed, query] : state.queries.take_late(now)) {
+    if (query.after && *query.after >= state.applied && needed == first_index_for(query)) {
       query.done->fail({error_code::read_timed_out,
                         "the state is at index " + to_string(state.applied) +
                             ", and has not passed " + to_string(*query.after),
@@ -461,13 +450,13 @@ void expire(self_pointer self) {
     } else {
       query.done->fail(error_code::read_timed_out, "the replica did not catch up in time");
     }
-    return true;
-  });
+  }
   // The store is stalled, or the processor slow. Local reads go on meanwhile, as on any replica.
   if (!state.applying.empty() && now >= state.handed_over + sweep_interval) state.last_late = {};
   serve_ready_queries(self);
   if (!state.proposals.empty()) sweep_by(self, first_deadline);
-  if (!state.queries.empty()) sweep_by(self, first_query_deadline, idle_sweep_interval_max);
+  if (!state.queries.empty())
+    sweep_by(self, state.queries.first_deadline(), idle_sweep_interval_max);
   if (state.last_late <= state.applied || now >= state.late.due()) return apply_next(self);
   state.next_sweep.set(self, state.options.ticker, state.late.due());
 }
@@ -487,9 +476,9 @@ void take_committed(self_pointer self, raft::entries& entries) {
   state.next_sweep.set(self, state.options.ticker, state.late.due());
 }
 
-/// An idle group sweeps rarely, and the query's memory should be free at once.
-void sweep_when_abandoned(self_pointer self, promise& query) {
-  query.on_abandoned([weak = caf::actor_cast<caf::weak_actor_ptr>(self)] {
+/// An abandoned query's memory should be free at once.
+void watch_for_abandoned(self_pointer self) {
+  self->state.queries.on_abandoned([weak = caf::actor_cast<caf::weak_actor_ptr>(self)] {
     if (const auto caller = caf::actor_cast<caf::strong_actor_ptr>(weak)) {
       send(caf::actor_cast<fsm_caller_actor>(caller), serve_queries{});
     }
@@ -499,7 +488,7 @@ void sweep_when_abandoned(self_pointer self, promise& query) {
 void take_queries(self_pointer self, serve_queries& ready) {
   auto& state = self->state;
   const auto now = self->clock().now();
-  if (ready.queries.empty()) return sweep_by(self, now);
+  if (ready.queries.empty()) return state.queries.drop_abandoned();
   state.late.queried(now);
   apply_next(self);
   const bool may_serve = may_serve_queries(state);
@@ -512,9 +501,8 @@ void take_queries(self_pointer self, serve_queries& ready) {
     }
     if (q.after && needed > state.applied && !state.has_leader) continue;  // see drop_waits()
     q.needs_leader = q.after && !ready.index.is_none();
-    sweep_when_abandoned(self, *q.done);
     sweep_by(self, needed <= state.applied ? now : q.deadline, idle_sweep_interval_max);
-    state.queries.emplace(needed, std::move(q));
+    state.queries.add(needed, std::move(q));
   }
   ask_processor(state, std::move(due));
 }
@@ -522,8 +510,8 @@ void take_queries(self_pointer self, serve_queries& ready) {
 /// This replica may be cut off. A query that is dropped is sent again, perhaps to another, and
 /// fails if none has a leader soon.
 void drop_waits(caller_state& state) {
-  std::erase_if(state.queries, [&state](const auto& one) {
-    return one.second.needs_leader || (one.second.after && !state.has_leader);
+  state.queries.drop_if([&state](const waiting_query& one) {
+    return one.needs_leader || (one.after && !state.has_leader);
   });
 }
 
@@ -533,6 +521,7 @@ fsm_caller_actor::behavior_type make_caller(self_pointer self, fsm_caller_option
   initial.options = std::move(options);
   initial.options.data = initial.data = monitored_state::of(initial.options.data);
   initial.gate.emplace(initial.data);
+  watch_for_abandoned(self);
   initial.applied = initial.options.data->applied();
   initial.data->monitor().pass_hold(initial.applied);
   // The pause outlasts a restart, so the replica is up for long enough to take part in a skip.
