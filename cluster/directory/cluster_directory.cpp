@@ -6,9 +6,11 @@
 
 #include "cluster/directory/directory_processor.hpp"
 #include "cluster/directory/directory_view.hpp"
+#include "cluster/directory/shared_reads.hpp"
 #include "cluster/placement/format/entries.hpp"
 #include "cluster/placement/wording.hpp"
 #include "codec/group_name.hpp"
+#include "groups/requests/timed_backend.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -29,6 +31,24 @@ error result_of_catch_up(const directory_view& view, const result& replied) {
   const auto clock = placement::decode_clock(replied->data.view());
   if (clock && clock->position.index <= view.index()) return {};
   return {error_code::read_timed_out, "this node's replica of the directory is behind", {}};
+}
+
+error node_has_stopped() {
+  return {error_code::shutting_down, "the node is stopping", {}};
+}
+
+/// Every wait of a native client looks up its group first, so one tenant can cause a flood.
+std::shared_ptr<shared_reads> reads_through(const std::weak_ptr<group_backend>& weak) {
+  return std::make_shared<shared_reads>(
+      [weak](std::chrono::milliseconds timeout, completion done) {
+        const auto backend = weak.lock();
+        if (!backend) return done(raft::unexpected(node_has_stopped()));
+        backend->query(std::string(codec::directory_group_name), {}, {timeout}, std::move(done));
+      },
+      [weak](std::function<void()> task) {
+        const auto backend = weak.lock();
+        backend ? call_after(*backend, std::chrono::milliseconds{1}, std::move(task)) : task();
+      });
 }
 
 class replicated_directory final : public cluster_directory {
@@ -79,7 +99,7 @@ class replicated_directory final : public cluster_directory {
   void propose(const placement::command& command, std::optional<raft::term> expected_term,
                std::function<void(directory_result)> done) override {
     const auto backend = backend_.lock();
-    if (!backend) return done({stopped(), std::nullopt});
+    if (!backend) return done({node_has_stopped(), std::nullopt});
     propose_options options;
     options.expected_term = expected_term;
     backend->propose(name_, raft::bytes(placement::encode_entry(now_ms(), command)), options,
@@ -89,19 +109,15 @@ class replicated_directory final : public cluster_directory {
   }
 
   void catch_up(std::function<void(error)> done, std::chrono::milliseconds timeout) override {
-    const auto backend = backend_.lock();
-    if (!backend) return done(stopped());
-    backend->query(name_, {}, {timeout},
-                   [view = view_, done = std::move(done)](const result& replied) {
-                     done(result_of_catch_up(*view, replied));
-                   });
+    reads_->read(timeout, [view = view_, done = std::move(done)](const result& replied) {
+      done(result_of_catch_up(*view, replied));
+    });
   }
 
  private:
-  static error stopped() { return {error_code::shutting_down, "the node is stopping", {}}; }
-
   std::string name_{codec::directory_group_name};
   std::weak_ptr<group_backend> backend_;
+  std::shared_ptr<shared_reads> reads_ = reads_through(backend_);
   std::shared_ptr<directory_view> view_ = std::make_shared<directory_view>();
 };
 
