@@ -4,19 +4,38 @@
 #include <utility>
 
 #include "codec/big_endian.hpp"
+#include "codec/invariant.hpp"
 
 namespace troupe::codec {
 namespace {
 
 constexpr std::size_t stamp_bytes = 1 + sizeof(std::uint64_t);
+/// Added to the kind if the caller's size and name follow the time.
+constexpr std::uint8_t caller_flag = 0x80;
+constexpr std::size_t caller_size_bytes = sizeof(std::uint16_t);
+
+bool may_have_caller(stamped_kind kind) {
+  return kind == stamped_kind::command || kind == stamped_kind::session_command;
+}
 
 }  // namespace
 
 raft::bytes encode_stamped(const stamped_command& stamped) {
+  const auto caller = stamped.caller;
+  const bool has_caller = !caller.empty();
+  if (has_caller && (caller.size() > caller_bytes_max || !may_have_caller(stamped.kind))) {
+    broken_invariant("a stamp cannot have this caller");
+  }
+  const auto head_bytes = stamp_bytes + (has_caller ? caller_size_bytes : 0);
   std::string out;
-  out.reserve(stamp_bytes + stamped.command.size());
-  out.resize(stamp_bytes, static_cast<char>(stamped.kind));
+  out.reserve(head_bytes + caller.size() + stamped.command.size());
+  out.resize(head_bytes);
+  out[0] = static_cast<char>(std::to_underlying(stamped.kind) | (has_caller ? caller_flag : 0));
   store_big_endian(stamped.time_ms, &out[1]);
+  if (has_caller) {
+    store_big_endian(static_cast<std::uint16_t>(caller.size()), &out[stamp_bytes]);
+    out += caller;
+  }
   out += stamped.command.view();
   return raft::bytes(std::move(out));
 }
@@ -24,12 +43,19 @@ raft::bytes encode_stamped(const stamped_command& stamped) {
 std::optional<stamped_command> decode_stamped(const raft::bytes& data) {
   const auto all = data.view();
   if (all.size() < stamp_bytes) return std::nullopt;
-  const auto kind = static_cast<stamped_kind>(all[0]);
+  const auto first = static_cast<std::uint8_t>(all[0]);
+  const auto kind = static_cast<stamped_kind>(first & ~caller_flag);
   const auto time_ms = load_big_endian<std::uint64_t>(&all[1]);
-  if (kind < stamped_kind::command || kind > stamped_kind::expiry || time_ms > INT64_MAX / 2) {
+  if (kind < stamped_kind::command || kind > stamped_kind::channel || time_ms > INT64_MAX / 2) {
     return std::nullopt;
   }
-  return stamped_command{kind, time_ms, data.part(all.substr(stamp_bytes))};
+  auto rest = all.substr(stamp_bytes);
+  if ((first & caller_flag) == 0) return stamped_command{kind, time_ms, data.part(rest)};
+  if (!may_have_caller(kind) || rest.size() < caller_size_bytes) return std::nullopt;
+  const std::size_t size = load_big_endian<std::uint16_t>(rest.data());
+  rest.remove_prefix(caller_size_bytes);
+  if (size == 0 || size > rest.size()) return std::nullopt;
+  return stamped_command{kind, time_ms, data.part(rest.substr(size)), rest.substr(0, size)};
 }
 
 }  // namespace troupe::codec

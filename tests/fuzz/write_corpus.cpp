@@ -22,6 +22,7 @@
 #include "persistence/segments/log_frames.hpp"
 #include "persistence/segments/log_records.hpp"
 #include "persistence/snapshot.hpp"
+#include "tests/codec/channel_samples.hpp"
 #include "tests/codec/samples.hpp"
 #include "tests/durable/shard/protocol_samples.hpp"
 #include "tests/fuzz/corpus_writing.hpp"
@@ -88,6 +89,10 @@ void write_entries(const seeds& to) {
          codec::encode_configuration(samples::joint_configuration()));
   to.add("session", form::session, codec::encode_session({5, 3, 2, 1'700'000'000'000, 0}, "data"));
   to.add("registration", form::session, codec::encode_session({0, 0, 0, 17, 60'000}, ""));
+}
+
+void write_channels(const seeds& to) {
+  for (const auto& one : samples::channel_samples()) to.add(one.name, one.form, one.encoded);
 }
 
 void write_requests(const seeds& to) {
@@ -343,6 +348,7 @@ int main(int argc, char** argv) {
   write_hello(seeds(corpus / "hello"));
   write_messages(seeds(corpus / "raft_messages"));
   write_entries(seeds(corpus / "entries"));
+  write_channels(seeds(corpus / "channels"));
   write_requests(seeds(corpus / "requests"));
   write_client_messages(seeds(corpus / "client_messages"));
   write_membership(seeds(corpus / "membership"));
