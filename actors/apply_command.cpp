@@ -2,13 +2,17 @@
 
 #include <algorithm>
 #include <exception>
+#include <memory>
 #include <new>
 #include <optional>
 #include <typeinfo>
+#include <utility>
 
 #include "actors/apply_hold.hpp"
 #include "actors/applying/monitored_state.hpp"
+#include "actors/channels/channel_rules.hpp"
 #include "codec/applied_level.hpp"
+#include "codec/channel_commands.hpp"
 #include "codec/feature.hpp"
 #include "codec/session_errors.hpp"
 #include "codec/time_stamp.hpp"
@@ -23,35 +27,113 @@ namespace {
 
 using persistence::session_answer;
 
-reply apply_plain(const command& c, persistence::state_write& write, const command_applier& apply) {
-  auto* const monitored =
-      typeid(write) == typeid(monitored_write) ? static_cast<monitored_write*>(&write) : nullptr;
-  const auto note_exception = [&](std::string_view what) {
-    if (monitored == nullptr) return;
-    monitored->monitor().note_exception("apply at entry " + to_string(c.index), what);
-  };
-  write.set_savepoint();
-  reply r;
-  try {
-    std::optional<processor_call> call;
-    if (monitored != nullptr) {
-      call.emplace(monitored->monitor(), activity::apply, entry_id{c.index, c.term});
-    }
-    r = apply(c, write);
-  } catch (const incompatible_program&) {
-    throw;
-  } catch (const std::exception& e) {
-    if (persistence::is_shortage(e)) throw;
-    note_exception(e.what());
-    r = reply::refused(std::string("the processor failed: ") + e.what());
-  } catch (...) {
-    note_exception("not a std::exception");
-    r = reply::refused("the processor failed");
+/// Runs the processor for one log entry, and takes the messages that it sends.
+class command_run final : persistence::message_sink {
+ public:
+  command_run(const logged_command& entry, persistence::state_write& to,
+              const command_applier& apply)
+      : write(to),
+        entry_(entry),
+        apply_(apply),
+        monitored_(typeid(to) == typeid(monitored_write) ? static_cast<monitored_write*>(&to)
+                                                         : nullptr) {
+    write.send_through(this);
   }
-  if (!r.success) write.rollback();
-  write.end_command(c.index, r);
-  return r;
-}
+  ~command_run() { write.send_through(nullptr); }
+  command_run(const command_run&) = delete;
+  command_run& operator=(const command_run&) = delete;
+
+  /// `c` is what the entry wraps.
+  reply apply(const command& c) {
+    is_returned_ = c.is_returned;
+    write.set_savepoint();
+    auto r = entry_.mark_skipped ? call_processor(marked(c)) : call_processor(c);
+    if (!r.success) {
+      write.rollback();
+      if (unmonitored_) unmonitored_->drop_cache();
+    }
+    write.end_command(c.index, r);
+    return r;
+  }
+
+  /// A full queue does not make a message wait: two groups could then wait for each other.
+  delivery deliver(const command& message) {
+    auto r = apply(message);
+    if (has_thrown_) r.error = "the processor failed";  // the sender may be another tenant
+    const bool is_busy = r.code == error_code::overloaded || r.code == error_code::no_leader;
+    const bool comes_again = !r.success && is_busy && !has_failed_to_send_;
+    return {std::move(r), comes_again};
+  }
+
+  [[nodiscard]] channel_records& channels() const {
+    if (monitored_ != nullptr) return monitored_->channels();
+    if (!unmonitored_) unmonitored_ = std::make_unique<channel_records>(write.own());
+    return *unmonitored_;
+  }
+
+  persistence::state_write& write;
+
+ private:
+  void send(std::string_view group, std::string_view data, message_claim claim) override {
+    auto& records = channels();
+    if (const auto why = objection_to_message(records, group, data.size(), raised(claim))) {
+      throw send_error(*why);
+    }
+    if (monitored_ != nullptr) monitored_->count_message(group, data);
+    records.enqueue(group, entry_.index, {codec::content_kind::command, {nullptr, data}});
+  }
+
+  [[nodiscard]] bool can_send(std::string_view group, message_claim claim) const override {
+    return !objection_to_message(channels(), group, 0, raised(claim));
+  }
+
+  [[nodiscard]] message_claim raised(message_claim claim) const {
+    return is_returned_ ? message_claim::owed : claim;
+  }
+
+  [[nodiscard]] command marked(command c) const {
+    c.data = (*entry_.mark_skipped)(c.data);
+    return c;
+  }
+
+  void note_exception(std::string_view what) const {
+    if (monitored_ == nullptr) return;
+    monitored_->monitor().note_exception("apply at entry " + to_string(entry_.index), what);
+  }
+
+  reply call_processor(const command& c) {
+    try {
+      std::optional<processor_call> call;
+      if (monitored_ != nullptr) {
+        call.emplace(monitored_->monitor(), activity::apply, entry_id{c.index, c.term});
+      }
+      return apply_(c, write);
+    } catch (const incompatible_program&) {
+      throw;
+    } catch (const send_error& e) {
+      has_failed_to_send_ = true;
+      auto r = reply::refused(e.what());
+      r.code = e.why().code;
+      return r;
+    } catch (const std::exception& e) {
+      if (persistence::is_shortage(e)) throw;
+      note_exception(e.what());
+      has_thrown_ = true;
+      return reply::refused(std::string("the processor failed: ") + e.what());
+    } catch (...) {
+      note_exception("not a std::exception");
+      return reply::refused("the processor failed");
+    }
+  }
+
+  const logged_command& entry_;
+  const command_applier& apply_;
+  monitored_write* const monitored_;
+  mutable std::unique_ptr<channel_records> unmonitored_;
+  bool is_returned_ = false;
+  bool has_failed_to_send_ = false;
+  bool has_thrown_ = false;
+};
 
 error_code code_of(session_answer::outcome how) {
   switch (how) {
@@ -91,9 +173,9 @@ session_answer to_answer(const command& c, const reply& r, codec::group_level le
   return a;
 }
 
-reply decide(const command& c, bool in_session, persistence::state_write& write,
-             const command_applier& apply) {
-  if (!in_session) return apply_plain(c, write, apply);
+reply decide(const command& c, bool in_session, command_run& run) {
+  if (!in_session) return run.apply(c);
+  auto& write = run.write;
   const auto sent = codec::decode_session(c.data);
   if (!sent) return reply::refused(sent.error().what);
   // The rule counts from the entry on that brought the level: replicas change to it together.
@@ -112,7 +194,9 @@ reply decide(const command& c, bool in_session, persistence::state_write& write,
   }
   const auto decided = known.begin(header, c.term);
   if (const auto* answered = std::get_if<session_answer>(&decided)) return to_reply(*answered);
-  auto r = apply_plain({c.index, c.term, sent->command, c.version, c.time}, write, apply);
+  auto unwrapped = c;
+  unwrapped.data = sent->command;
+  auto r = run.apply(unwrapped);
   known.remember(header, to_answer(c, r, level));
   // The client cannot tell a first reply from a repeated one, so it needs the same escape.
   if (!r.success && r.code == error_code::refused) {
@@ -121,21 +205,29 @@ reply decide(const command& c, bool in_session, persistence::state_write& write,
   return r;
 }
 
-/// The time also advances with a command that is rejected.
-reply decide_stamped(const command& c, persistence::state_write& write,
-                     const command_applier& apply) {
-  const auto stamped = codec::decode_stamped(c.data);
+/// The time also advances with a command that is rejected. A stamp of 0 has no time.
+time_point advance_time(state_batch& own, std::uint64_t stamp_ms) {
+  if (stamp_ms == 0) return {};
+  const auto before_ms = persistence::time_of(own);
+  if (stamp_ms > before_ms) persistence::put_time(own, stamp_ms);
+  return time_point(std::chrono::milliseconds(std::max(stamp_ms, before_ms)));
+}
+
+reply decide_stamped(const command& c, command_run& run) {
+  auto stamped = codec::decode_stamped(c.data);
   if (!stamped) return reply::refused("the command's time stamp is malformed");
-  const auto before_ms = persistence::time_of(write.own());
-  if (stamped->time_ms > before_ms) persistence::put_time(write.own(), stamped->time_ms);
-  const std::chrono::milliseconds time(std::max(stamped->time_ms, before_ms));
-  return decide({.index = c.index,
-                 .term = c.term,
-                 .data = stamped->command,
-                 .version = c.version,
-                 .time = time_point(time),
-                 .is_expiry = stamped->kind == codec::stamped_kind::expiry},
-                stamped->kind == codec::stamped_kind::session_command, write, apply);
+  const command unwrapped{.index = c.index,
+                          .term = c.term,
+                          .data = std::move(stamped->command),
+                          .version = c.version,
+                          .time = advance_time(run.write.own(), stamped->time_ms),
+                          .is_expiry = stamped->kind == codec::stamped_kind::expiry,
+                          .caller = stamped->caller};
+  if (stamped->kind != codec::stamped_kind::channel) {
+    return decide(unwrapped, stamped->kind == codec::stamped_kind::session_command, run);
+  }
+  return apply_channel_command(unwrapped, run.channels(),
+                               [&run](const command& message) { return run.deliver(message); });
 }
 
 /// The command's own allocations have been freed by now. If memory is still short, the command may
@@ -153,8 +245,9 @@ reply apply_command(const logged_command& c, persistence::state_write& write,
                     const command_applier& apply) {
   const codec::applying_at level(c.level);
   try {
-    if (c.type == raft::entry_type::timed) return decide_stamped(c, write, apply);
-    return decide(c, c.type == raft::entry_type::session, write, apply);
+    command_run run(c, write, apply);
+    if (c.type == raft::entry_type::timed) return decide_stamped(c, run);
+    return decide(c, c.type == raft::entry_type::session, run);
   } catch (const incompatible_program& e) {
     write.fail({persistence::status_code::held, e.what()});
   } catch (const std::exception& e) {
@@ -165,6 +258,27 @@ reply apply_command(const logged_command& c, persistence::state_write& write,
     }
   }
   return reply::refused("not applied yet");
+}
+
+bool is_channel_entry(const raft::entry& e) {
+  if (e.type != raft::entry_type::timed) return false;
+  const auto stamped = codec::decode_stamped(e.data);
+  return stamped && stamped->kind == codec::stamped_kind::channel;
+}
+
+reply skip_channel_entry(const raft::entry& e, persistence::state_write& write,
+                         const reply& rejection) {
+  const auto data = codec::decode_stamped(e.data).value_or(codec::stamped_command{}).command;
+  const auto operation = codec::channel_operation_of(data.view());
+  if (operation != codec::channel_operation::message &&
+      operation != codec::channel_operation::give_back) {
+    return rejection;
+  }
+  channel_records unmonitored(write.own());
+  auto* const monitored = dynamic_cast<monitored_write*>(&write);
+  return apply_channel_command({e.index, e.term, data},
+                               monitored != nullptr ? monitored->channels() : unmonitored,
+                               [&](const command& /*message*/) { return delivery{rejection}; });
 }
 
 }  // namespace troupe::actors

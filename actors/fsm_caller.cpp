@@ -4,6 +4,7 @@
 #include <deque>
 
 #include "actors/alarm.hpp"
+#include "actors/apply_command.hpp"
 #include "actors/applying/apply_gate.hpp"
 #include "actors/applying/control_entry.hpp"
 #include "actors/applying/late_apply.hpp"
@@ -139,7 +140,21 @@ class indexed_promise final : public promise {
   const promise_ptr of_;
 };
 
+/// Removes the queries that are not for the processor.
+void ask_channels(const caller_state& state, std::vector<waiting_query>& queries) {
+  for (auto& query : queries) {
+    if (!query.is_for_channels) continue;
+    if (state.options.answer_channels) {
+      state.options.answer_channels(query);
+    } else {
+      query.done->fail(error_code::refused, "the group has no channels");
+    }
+  }
+  std::erase_if(queries, [](const waiting_query& query) { return query.is_for_channels; });
+}
+
 void ask_processor(caller_state& state, std::vector<waiting_query> queries) {
+  ask_channels(state, queries);
   // From here on the node must not repeat a lost query, which may be what ended the processor.
   static const auto lost = std::make_shared<const error>(
       error{error_code::no_leader, "the processor exited before it replied to the query", {}});
@@ -275,9 +290,9 @@ void batch_applied(self_pointer self, apply_done& done) {
         return e->index <= done.applied && e->term >= state.elected->state.term;
       });
   // Before the callers hear of it: what they ask next finds a member that knows.
-  send_urgent(state.options.member,
-              applied{done.applied, self->clock().now() - state.handed_over,
-                      state.wants_next_due && !is_behind_own_term, done.next_due});
+  send_urgent(state.options.member, applied{done.applied, self->clock().now() - state.handed_over,
+                                            state.wants_next_due && !is_behind_own_term,
+                                            done.next_due, state.data->take_channel_news()});
   auto reply_at = done.replies.begin();
   for (const auto& e : state.applying) {
     const auto last = std::min(e->last(), done.applied);
@@ -319,13 +334,26 @@ apply_batch take_batch(caller_state& state) {
   return batch;
 }
 
+/// A message that is skipped as a whole is returned, whatever the processor would reply.
+bool processor_sees_skipped(const caller_state& state, const raft::entry& e) {
+  return state.options.mark_skipped && (!is_channel_entry(e) || state.gate->sets_actors_aside(e));
+}
+
 /// For a processor that sees skipped commands. The skip is recorded in the same batch.
 apply_batch take_skipped(caller_state& state) {
   const auto e = state.queued.front();
   const auto set_aside = state.gate->skip_with_next_batch(*e);
   state.one_by_one_to = std::max(state.one_by_one_to, e->index);
   auto batch = take_batch(state);
-  batch.commands.front().data = state.options.mark_skipped(e->data, set_aside);
+  auto& skipped = batch.commands.front();
+  if (e->type != raft::entry_type::timed) {
+    skipped.data = state.options.mark_skipped(e->data, set_aside);
+    return batch;
+  }
+  skipped.mark_skipped = std::make_shared<const std::function<raft::bytes(const raft::bytes&)>>(
+      [mark = state.options.mark_skipped, set_aside](const raft::bytes& data) {
+        return mark(data, set_aside);
+      });
   return batch;
 }
 
@@ -336,8 +364,10 @@ void apply_without_processor(self_pointer self) {
   state.wants_next_due = false;
   auto write = state.options.data->begin();
   apply_done done;
-  done.replies.push_back(is_command(e) ? state.gate->skip(write->own(), e)
-                                       : apply_own_entry(write->own(), e));
+  auto replied =
+      is_command(e) ? state.gate->skip(write->own(), e) : apply_own_entry(write->own(), e);
+  done.replies.push_back(is_channel_entry(e) ? skip_channel_entry(e, *write, replied)
+                                             : std::move(replied));
   done.status = write->commit({e.last(), e.term, e.peers});
   done.applied = e.last();
   done.takes_it_again = true;
@@ -387,7 +417,8 @@ void apply_next(self_pointer self) {
   const auto decided = state.gate->decide(*state.queued.front());
   if (decided == apply_gate::decision::halt) return pass_over_queued(self);
   const bool is_skipped = decided == apply_gate::decision::skip;
-  if ((is_skipped && !state.options.mark_skipped) || is_own_entry(*state.queued.front())) {
+  if ((is_skipped && !processor_sees_skipped(state, *state.queued.front())) ||
+      is_own_entry(*state.queued.front())) {
     state.applying.push_back(std::move(state.queued.front()));
     state.queued.pop_front();
     return apply_without_processor(self);

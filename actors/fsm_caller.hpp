@@ -13,7 +13,7 @@
 //            resume           from itself after a pause; from the member after a handler was
 //                             abandoned, or a held entry halted
 //   sends    apply_batch (one at a time), query_job, leadership to the processor
-//            applied to the member
+//            applied to the member, with the news of the channels
 //   blocks   no; a processor that is slow or whose store stalls delays only this member
 //   bound    committed: the core's unapplied_bytes_max; proposals and queries: the group's
 //            admission limit, or the node's wait_table; each has a deadline
@@ -51,6 +51,9 @@ struct fsm_caller_options {
   std::function<bool(const raft::entries&)> may_apply_late = {};
   /// Called after a `compare` entry is applied, and before the next entry is. Must not block.
   std::function<void()> at_comparison = [] {};
+  /// Gets each query that `is_for_channels`, once it may be served. Must not block; see
+  /// groups::query_pool::answer_channels().
+  std::function<void(waiting_query)> answer_channels = {};
 };
 
 fsm_caller_actor spawn_fsm_caller(caf::actor_system& system, fsm_caller_options options);

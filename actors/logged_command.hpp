@@ -2,6 +2,8 @@
 // `data` for the processor. Independent of what the command means.
 #pragma once
 
+#include <functional>
+#include <memory>
 #include <utility>
 
 #include "codec/group_level.hpp"
@@ -18,6 +20,8 @@ struct logged_command : command {
 
   raft::entry_type type;     ///< session: `data` starts with a session header; timed: with the time
   codec::group_level level;  ///< see codec/applied_level.hpp
+  /// Set if an operator has skipped it: the processor gets what this makes of the unwrapped data.
+  std::shared_ptr<const std::function<raft::bytes(const raft::bytes&)>> mark_skipped;
 };
 
 }  // namespace troupe::actors

@@ -26,6 +26,8 @@
 
 namespace troupe::actors {
 
+struct channel_news;
+
 // ---- to a member, from its roles and its peers -------------------------------------------------
 
 struct peer_messages {
@@ -48,6 +50,7 @@ struct applied {
   clock::duration took{};
   bool has_next_due = false;  ///< the processor was asked for the next field
   std::optional<time_point> next_due{};
+  std::shared_ptr<const channel_news> channels{};  ///< null unless the batch has changed them
 };
 
 /// The configuration that is committed now, and the address book that its entry carried.
@@ -297,6 +300,8 @@ struct waiting_query {
   /// an index gets the one that was applied then, which its state must have passed.
   std::optional<raft::log_index> after{};
   bool needs_leader = false;  ///< only for the FSM caller: a linearizable query with `after`
+  /// `request` is a codec::channel_query, which the processor never sees.
+  bool is_for_channels = false;
 };
 
 /// Queries that may be answered once `index` is applied; index none: at once.

@@ -3,9 +3,11 @@
 // memory_state.hpp one for tests.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <stdexcept>
+#include <string_view>
 
 #include "persistence/status.hpp"
 #include "raft/configuration.hpp"
@@ -28,6 +30,23 @@ struct applied_change {
 /// Index and term are none for a new group, whose peers are the initial ones.
 using applied_state = raft::snapshot_point;
 
+/// How full a message may find its queue.
+enum class message_claim : std::uint8_t {
+  ordinary,
+  spare,  ///< see state_batch::has_spare_room()
+  owed,   ///< it answers another message, so failing would lose what that one brought
+};
+
+/// Takes the messages of the command that is being applied; see state_batch::send().
+class message_sink {
+ public:
+  virtual void send(std::string_view group, std::string_view command, message_claim claim) = 0;
+  [[nodiscard]] virtual bool can_send(std::string_view group, message_claim claim) const = 0;
+
+ protected:
+  ~message_sink() = default;
+};
+
 /// The writes of one batch of entries: the processor's keys directly, the host's own records of the
 /// group through own(). Not thread-safe.
 class state_write : public state_batch {
@@ -35,6 +54,23 @@ class state_write : public state_batch {
   /// The host's records beside the processor's data, in a key space that no processor sees. Same
   /// batch, same savepoints.
   virtual state_batch& own() = 0;
+
+  /// Null, as at first, between commands.
+  void send_through(message_sink* sink) { sink_ = sink; }
+  void send(std::string_view group, std::string_view command) override {
+    sink_ != nullptr ? sink_->send(group, command, message_claim::ordinary)
+                     : state_batch::send(group, command);
+  }
+  void send_owed(std::string_view group, std::string_view command) override {
+    sink_ != nullptr ? sink_->send(group, command, message_claim::owed)
+                     : state_batch::send(group, command);
+  }
+  [[nodiscard]] bool can_send(std::string_view group) const override {
+    return sink_ != nullptr && sink_->can_send(group, message_claim::ordinary);
+  }
+  [[nodiscard]] bool has_spare_room(std::string_view group) const override {
+    return sink_ != nullptr && sink_->can_send(group, message_claim::spare);
+  }
 
   /// Marks the point that the next rollback() returns to; one before each entry. Only the latest
   /// counts; before the first it is the empty batch.
@@ -52,6 +88,9 @@ class state_write : public state_batch {
   /// greater than the stored one, the term not less. Refused with the failure itself after a failed
   /// read. After success the batch is spent.
   virtual status commit(const applied_change& at) = 0;
+
+ private:
+  message_sink* sink_ = nullptr;
 };
 
 /// One opener's access to one group. Thread-safe, but for the state_write objects it hands out.

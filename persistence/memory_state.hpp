@@ -107,6 +107,8 @@ class memory_state final : public group_state {
   [[nodiscard]] const memory_keys& keys() const { return data_.keys(); }
   /// The host's records.
   [[nodiscard]] const memory_keys& own_keys() const { return own_.keys(); }
+  /// Without an entry.
+  void clear_own_keys() { own_ = {}; }
 
  private:
   friend class memory_write;

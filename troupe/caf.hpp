@@ -55,10 +55,12 @@ struct processor_protocol {
 ///
 /// The actor accepts these messages of processor_protocol:
 ///   apply_batch   Start a write with `data->begin()`. Apply `commands` in order, each through
-///                 apply_command(), which undoes rejected commands and handles sessions. Commit the
-///                 write with `change_at(count)` and reply with apply_done{status, applied,
-///                 replies}. Apply at least one command; the rest are sent again. Only one batch is
-///                 in flight at a time. Data and replies must be the same on every node.
+///                 apply_command(), which undoes rejected commands and handles sessions and
+///                 messages between groups. Only the command that it passes on has the `caller`
+///                 and `sender`, and only during that call can the batch send(). Commit the write
+///                 with `change_at(count)` and reply with apply_done{status, applied, replies}.
+///                 Apply at least one command; the rest are sent again. Only one batch is in flight
+///                 at a time. Data and replies must be the same on every node.
 ///   query_job     Complete each of `queries` with `done->answer()` or `done->fail()`, reading from
 ///                 `data->view()`. Check the view's read_status() first.
 ///   leadership    Carries a member_state, for display and for work outside apply.

@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -24,6 +25,22 @@
 #include "raft/expected.hpp"
 #include "raft/types.hpp"
 #include "troupe/error.hpp"
+
+namespace troupe {
+
+/// Thrown by state_batch::send(). If apply() lets it pass, the command is rejected with why().
+class send_error : public std::runtime_error {
+ public:
+  send_error(error_code code, const std::string& message)
+      : std::runtime_error(message), code_(code) {}
+
+  [[nodiscard]] error why() const { return {code_, what(), {}}; }
+
+ private:
+  error_code code_;
+};
+
+}  // namespace troupe
 
 namespace troupe::persistence {
 
@@ -74,6 +91,37 @@ class state_batch : public state_view {
   virtual void put(std::string_view key, std::string_view value) = 0;
   /// Deletes a key; does nothing if it does not exist.
   virtual void erase(std::string_view key) = 0;
+
+  /// Sends `command` to the processor of `group`, which may be this one. The message commits with
+  /// the current command, and is undone with it. The receiver's apply() gets it once, and in order
+  /// for each sender; see command::sender. If that rejects it, or the group does not exist, it
+  /// comes back with command::is_returned.
+  ///
+  /// Throws send_error with the code:
+  ///   invalid_argument  no group can have this name
+  ///   too_large         `command` has more than 4 MiB
+  ///   overloaded        65,536 messages or 16 MiB are waiting for this receiver
+  ///   refused           this group is being removed, or the cluster's upgrade is not finished
+  /// A returned command may send 16 times as much, and also while the group is being removed.
+  ///
+  /// The default always throws, so a batch that wraps another must override this and the next
+  /// three.
+  virtual void send(std::string_view group, std::string_view command) {
+    static_cast<void>(group);
+    static_cast<void>(command);
+    throw send_error(error_code::refused, "this batch cannot send messages");
+  }
+  /// True if send() would take a message of up to 4 MiB for `group` now.
+  [[nodiscard]] virtual bool can_send(std::string_view group) const {
+    static_cast<void>(group);
+    return false;
+  }
+  /// Internal: like can_send(), with four times the limit.
+  [[nodiscard]] virtual bool has_spare_room(std::string_view group) const {
+    return can_send(group);
+  }
+  /// Internal: like send() in a returned command, for the answer to a message.
+  virtual void send_owed(std::string_view group, std::string_view command) { send(group, command); }
 };
 
 }  // namespace troupe::persistence
@@ -97,6 +145,22 @@ struct command {
   /// zero. Only `troupectl group reset-time` makes it go back.
   time_point time{};
   bool is_expiry = false;  ///< it is for timed::expire(), and has no data
+
+  // No client can forge the following. The views are valid only during apply().
+
+  /// The group `sender` has rejected this command or does not exist, and `data` is what this group
+  /// sent to it. If apply() rejects a returned command, it is dropped.
+  bool is_returned = false;
+  // The next three fields say why it was returned.
+  error_reason return_reason = error_reason::unspecified;
+  error_code return_code = error_code::ok;  ///< such as refused or unknown_group
+  std::string_view return_message{};
+  /// The account of the client that proposed it. Empty if the client has not signed in, and for a
+  /// message or a command that a node's own code proposed.
+  std::string_view caller{};
+  /// The group that passed it to state_batch::send(). Empty for any other command.
+  std::string_view sender{};
+  std::uint64_t lineage = 0;  ///< Internal: the group's cluster ID, if `sender` is set
 };
 
 /// The result of apply() or query(). Create it with ok() or refused().
@@ -156,6 +220,9 @@ class processor {
   /// An exception counts as reply::refused(), except for std::bad_alloc and a std::system_error for
   /// lack of memory or file descriptors. After those, the node retries the command until it
   /// succeeds, so limit what a command may allocate.
+  ///
+  /// The reply to a message goes nowhere, but a rejection returns the message to its sender. With
+  /// reply::code overloaded or no_leader, it comes again instead, and holds up those behind it.
   virtual reply apply(const command& entry, state_batch& batch) = 0;
 
   /// Serves a query from committed state, on the one node that received it. May run concurrently

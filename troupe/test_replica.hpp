@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "troupe/processor.hpp"
 
@@ -20,6 +21,13 @@ class processor_time;
 namespace persistence {
 class memory_state;
 }
+
+/// What a processor has passed to state_batch::send().
+struct sent_message {
+  std::string group;
+  std::string data;
+  friend bool operator==(const sent_message&, const sent_message&) = default;
+};
 
 /// Calls a processor as a node would. Not thread-safe. Unlike a node, it lets exceptions from
 /// query() and hooks reach the test. To test the leadership hooks, call them directly.
@@ -35,6 +43,16 @@ class test_replica {
   /// rejects the command or throws, its writes are undone. Throws std::runtime_error where a node
   /// would retry the command, as after std::bad_alloc.
   reply apply(std::string data, std::uint32_t version = 1);
+  /// Like apply(), with `caller` as command::caller. It keeps the version of the last command, as
+  /// the next two functions do.
+  reply apply_as(std::string_view caller, std::string data);
+  /// Like apply(), for a message from the group `sender`. A node would return it if it is rejected.
+  reply receive(std::string_view sender, std::string data);
+  /// Like apply(), for a message of this processor that comes back with the error `why`.
+  reply return_message(const sent_message& message, const error& why);
+  /// Removes the messages that committed commands have sent. They are sorted by group, and each
+  /// group's are in order. Until then they count towards the limit of their queue.
+  std::vector<sent_message> take_sent();
   [[nodiscard]] reply query(std::string_view request) const;
 
   /// For a `timed` processor. The time starts on 1 January 2030, and only advance() changes it.
@@ -51,6 +69,7 @@ class test_replica {
   [[nodiscard]] const std::map<std::string, std::string, std::less<>>& keys() const;
 
  private:
+  [[nodiscard]] command next_command(std::string data) const;
   reply commit(const command& entry);
 
   processor* tested_;

@@ -94,6 +94,12 @@ reply apply_gate::skip(persistence::state_batch& own, const raft::entry& e) cons
   return reply::refused("an operator skipped this command");
 }
 
+bool apply_gate::sets_actors_aside(const raft::entry& e) const {
+  const auto facts = state_->monitor().facts();
+  const entry_id id{e.index, e.term};
+  return !facts.to_skip.contains(id) && facts.to_set_aside.contains(id);
+}
+
 std::set<std::string> apply_gate::skip_with_next_batch(const raft::entry& e) {
   auto facts = state_->monitor().facts();
   const entry_id id{e.index, e.term};

@@ -41,6 +41,8 @@ class apply_gate {
   void add_commands(const raft::entry& e, std::vector<logged_command>& to) const;
   /// Records the skip of a command that the processor does not see.
   reply skip(persistence::state_batch& own, const raft::entry& e) const;
+  /// Whether an operator has set actors aside in this skipped command, instead of skipping it all.
+  [[nodiscard]] bool sets_actors_aside(const raft::entry& e) const;
   /// For a skipped command that the processor does see: has the batch that applies it record the
   /// skip. Returns the actors to set aside, or none if it is skipped as a whole.
   [[nodiscard]] std::set<std::string> skip_with_next_batch(const raft::entry& e);

@@ -5,6 +5,7 @@
 #include <new>
 #include <utility>
 
+#include "actors/channels/channel_records.hpp"
 #include "codec/big_endian.hpp"
 #include "codec/checksum.hpp"
 #include "codec/feature.hpp"
@@ -49,7 +50,11 @@ void monitored_state::reload() {
   const auto version = persistence::version_of(*own);
   const auto level = persistence::agreement_of(*own).level;
   const auto at = stored_->point();
+  const auto summary = codec::supports(level, codec::feature::channels) ? channel_summary_of(*own)
+                                                                        : codec::channel_summary{};
   std::unique_lock lock(guard_);
+  if (summary != codec::channel_summary{})
+    summary_ = std::make_unique<codec::channel_summary>(summary);
   digests_.is_enabled = codec::supports(level, codec::feature::replica_digests);
   digests_.stored = persistence::digest_of(*own);
   const auto now = digests_;
@@ -94,6 +99,18 @@ void monitored_state::set_frees_space(std::function<bool(std::string_view)> deci
   frees_space_ = std::move(decide);
 }
 
+codec::channel_summary monitored_state::channel_summary() const {
+  const std::scoped_lock lock(guard_);
+  return summary_ ? *summary_ : codec::channel_summary{};
+}
+
+std::shared_ptr<const channel_news> monitored_state::take_channel_news() {
+  if (!has_news_) return nullptr;
+  const std::scoped_lock lock(guard_);
+  has_news_ = false;
+  return std::exchange(news_, nullptr);
+}
+
 void monitored_state::record_skip_with(raft::log_index index, std::string actors) {
   const std::scoped_lock lock(guard_);
   digests_.skipping = index;
@@ -109,6 +126,8 @@ monitored_write::monitored_write(std::shared_ptr<monitored_state> state)
   const std::scoped_lock lock(state_->guard_);
   digests_ = state_->digests_;
 }
+
+monitored_write::~monitored_write() = default;
 
 /// Real exhaustion would fail the allocations of all other groups too, or make the kernel kill the
 /// process. The limit differs between nodes, so it holds the entry and does not reject it.
@@ -159,14 +178,37 @@ void monitored_write::discard(std::string_view prefix) {
   writes_.push_back({codec::checksum64(prefix), writes_.size(), discarded_value});
 }
 
+channel_records& monitored_write::channels() {
+  if (!channels_) channels_ = std::make_unique<channel_records>(stored_->own());
+  return *channels_;
+}
+
+void monitored_write::count_message(std::string_view receiver, std::string_view command) {
+  count_memory(receiver.size() + command.size());
+  put_bytes_ += receiver.size() + command.size();
+  if (!digests_.is_enabled) return;
+  writes_.push_back({hash_of_pair(codec::checksum64(receiver), sends_++), writes_.size(),
+                     codec::checksum64(command)});
+}
+
+void monitored_write::publish(channel_news news) {
+  const std::scoped_lock lock(state_->guard_);
+  state_->summary_ = std::make_unique<codec::channel_summary>(news.summary);
+  if (state_->news_) news.receivers.merge(state_->news_->receivers);
+  state_->news_ = std::make_shared<channel_news>(std::move(news));
+  state_->has_news_ = true;
+}
+
 void monitored_write::set_savepoint() {
   stored_->set_savepoint();
   put_bytes_at_savepoint_ = put_bytes_;
+  sends_ = 0;
   writes_.clear();
 }
 
 void monitored_write::rollback() {
   stored_->rollback();
+  if (channels_) channels_->drop_cache();
   put_bytes_ = put_bytes_at_savepoint_;
   writes_.clear();
 }
@@ -198,8 +240,11 @@ persistence::status monitored_write::commit(const persistence::applied_change& a
     digests_.stored.last_skipped = std::max(digests_.stored.last_skipped, at.index);
   }
   if (has_commands_) persistence::put_digest(stored_->own(), digests_.stored);
+  // Before the commit, which spends the batch.
+  auto news = channels_ ? channels_->news_so_far() : std::nullopt;
   auto done = stored_->commit(at);
   if (!done.ok()) return done;
+  if (news) publish(*std::move(news));
   state_->put_bytes_ += put_bytes_;
   if (has_commands_) {
     const std::scoped_lock lock(state_->guard_);

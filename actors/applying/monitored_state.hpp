@@ -3,7 +3,8 @@
 // apply_monitor. Independent of what the keys mean, and of how digests are compared.
 //
 // The digest covers the last put or erase of each key within a command, in any order. It does not
-// depend on how commands are batched, and a difference stays in it until the state is replaced.
+// depend on how commands are batched, and a difference stays in it until the state is replaced. It
+// also covers the messages that a command sends, in their order.
 #pragma once
 
 #include <atomic>
@@ -14,11 +15,14 @@
 #include <vector>
 
 #include "actors/applying/apply_monitor.hpp"
+#include "actors/channels/channel_news.hpp"
 #include "persistence/group_state.hpp"
 #include "persistence/prefix_discard.hpp"
 #include "troupe/processor.hpp"
 
 namespace troupe::actors {
+
+class channel_records;
 
 class monitored_state final : public persistence::group_state,
                               public std::enable_shared_from_this<monitored_state> {
@@ -69,6 +73,12 @@ class monitored_state final : public persistence::group_state,
   /// The keys and values that commits have put since the last call.
   [[nodiscard]] std::uint64_t take_put_bytes() const { return put_bytes_.exchange(0); }
 
+  /// As committed. It reads no disk, and any thread may call it.
+  [[nodiscard]] codec::channel_summary channel_summary() const;
+  /// What commits have changed since the last call; null if nothing. The FSM caller takes it after
+  /// each batch, and passes it on in `applied`.
+  [[nodiscard]] std::shared_ptr<const channel_news> take_channel_news();
+
   /// Whether this start of the replica has ended, which a processor's actor cannot see in a call.
   [[nodiscard]] bool has_stopped() const { return has_stopped_; }
   void note_stop() { has_stopped_ = true; }
@@ -85,7 +95,8 @@ class monitored_state final : public persistence::group_state,
   void record_skip_with(raft::log_index index, std::string actors = {});
   /// apply_monitor::abandoned_calls() when the replica started.
   [[nodiscard]] std::uint32_t abandoned_at_start() const { return abandoned_at_start_; }
-  /// Reads the level, version and digest again, after an entry that may have changed them.
+  /// Reads the level, version, digest and channel summary again, after an entry that may change
+  /// them.
   void reload();
   /// Not ok if that failed, here or in open(): nothing may be applied then.
   [[nodiscard]] const persistence::status& reload_status() const { return reloaded_; }
@@ -117,8 +128,11 @@ class monitored_state final : public persistence::group_state,
   mutable std::atomic<std::uint64_t> put_bytes_{0};
   mutable std::mutex frees_space_guard_;
   mutable std::function<bool(std::string_view)> frees_space_;
-  std::mutex guard_;
+  mutable std::mutex guard_;  ///< for the rest
   digests digests_;
+  std::unique_ptr<codec::channel_summary> summary_;  ///< null in most groups, which have none
+  std::shared_ptr<channel_news> news_;
+  std::atomic<bool> has_news_{false};
 };
 
 /// One batch of a monitored_state. Only the writes of apply_command() count in the digest.
@@ -127,6 +141,7 @@ class monitored_write final : public persistence::state_write,
                               public persistence::discards_prefixes {
  public:
   explicit monitored_write(std::shared_ptr<monitored_state> state);
+  ~monitored_write() override;
 
   [[nodiscard]] std::optional<std::string> get(std::string_view key) const override {
     return stored_->get(key);
@@ -150,6 +165,10 @@ class monitored_write final : public persistence::state_write,
   persistence::status commit(const persistence::applied_change& at) override;
 
   [[nodiscard]] apply_monitor& monitor() const { return state_->monitor(); }
+  /// Every change to the channels must go through this.
+  [[nodiscard]] channel_records& channels();
+  /// Adds a message to the digest and to the batch's size. Call it before the message is stored.
+  void count_message(std::string_view receiver, std::string_view command);
   /// Adds the writes since the last savepoint, and the reply, to the digests.
   void end_command(raft::log_index index, const reply& r) override;
 
@@ -162,13 +181,16 @@ class monitored_write final : public persistence::state_write,
   };
 
   void count_memory(std::size_t bytes);
+  void publish(channel_news news);
 
   const std::shared_ptr<monitored_state> state_;
   const std::unique_ptr<persistence::state_write> stored_;
   monitored_state::digests digests_;
   std::vector<hashed_write> writes_;  ///< since the last savepoint
   checkpoint_window checkpoints_;
-  std::uint64_t bytes_ = 0;  ///< that the batch holds in memory
+  std::unique_ptr<channel_records> channels_;  ///< null until a command needs them
+  std::uint64_t sends_ = 0;                    ///< since the last savepoint
+  std::uint64_t bytes_ = 0;                    ///< that the batch holds in memory
   std::uint64_t put_bytes_ = 0;
   std::uint64_t put_bytes_at_savepoint_ = 0;
   bool has_commands_ = false;

@@ -9,6 +9,7 @@
 
 #include "actors/allowed_cores.hpp"
 #include "actors/applying/monitored_state.hpp"
+#include "actors/channels/channel_queries.hpp"
 #include "actors/fair_shares.hpp"
 #include "actors/logging.hpp"
 #include "groups/processing/query_turns.hpp"
@@ -17,7 +18,7 @@ namespace troupe::groups {
 namespace {
 
 struct pooled_query {
-  std::shared_ptr<const processor> answerer;
+  std::shared_ptr<const processor> answerer;  ///< null in a query for the channels
   actors::waiting_query query;
   std::shared_ptr<persistence::group_state> data;
 };
@@ -50,6 +51,23 @@ void fail_reading(actors::promise& done, const persistence::status& why) {
     return done.fail(error_code::overloaded, "the node is short of memory or open files");
   }
   done.fail(error_code::storage_failed, "the node cannot read its disk; see its log");
+}
+
+/// `serve` returns the reply from `view`.
+template <class Serve>
+void complete_query(actors::waiting_query& query, const persistence::state_view& view,
+                    clock::time_point now, raft::log_index index, const Serve& serve) {
+  auto& done = *query.done;
+  if (query.deadline <= now) {
+    return done.fail(error_code::read_timed_out, "the query timed out in the queue");
+  }
+  auto r = serve(query.request.view());
+  // A read that failed looks like "absent" to the processor: what it made of it is worth nothing.
+  if (const auto read = view.read_status(); !read.ok()) {
+    return fail_reading(done, read);
+  }
+  if (!r.success) return done.fail({r.code, std::move(r.error), {}, r.reason});
+  done.answer(response{raft::bytes(std::move(r.data)), index, {}});
 }
 
 }  // namespace
@@ -132,7 +150,16 @@ std::pair<std::unique_ptr<persistence::state_view>, raft::log_index> view_with_i
   }
 }
 
+void run_channel_query(pooled_query& q, clock::time_point now) {
+  const auto index = q.data->applied();
+  const auto own = q.data->own_view();
+  complete_query(q.query, *own, now, index, [&own](std::string_view request) {
+    return actors::answer_channel_query(request, *own);
+  });
+}
+
 void run_query(pooled_query& q, clock::time_point now) {
+  if (!q.answerer) return run_channel_query(q, now);
   const auto* monitored = dynamic_cast<const actors::monitored_state*>(q.data.get());
   auto* const monitor = monitored == nullptr ? nullptr : &monitored->monitor();
   std::optional<actors::processor_call> call;
@@ -159,18 +186,8 @@ query_worker_actor::behavior_type make_worker(query_worker_actor::pointer self,
 void answer_query(const processor& p, actors::waiting_query& query,
                   const persistence::state_view& view, clock::time_point now,
                   actors::apply_monitor* monitor, raft::log_index index) {
-  auto& done = *query.done;
-  if (query.deadline <= now) {
-    return done.fail(error_code::read_timed_out, "the query timed out in the queue");
-  }
-  auto r = ask(p, query.request.view(), view, monitor);
-  // A read that failed looks like "absent" to the processor: what it made of it is worth nothing.
-  if (const auto read = view.read_status(); !read.ok()) {
-    return fail_reading(done, read);
-  }
-  if (!r.success) return done.fail({r.code, std::move(r.error), {}, r.reason});
-  done.answer(
-      response{raft::bytes(std::move(r.data)), query.after ? index : raft::log_index{}, {}});
+  complete_query(query, view, now, query.after ? index : raft::log_index{},
+                 [&](std::string_view request) { return ask(p, request, view, monitor); });
 }
 
 query_pool::query_pool(caf::actor_system& system, std::size_t workers, std::uint32_t queries_max)
@@ -195,6 +212,11 @@ void query_pool::answer(std::shared_ptr<const processor> p, actors::waiting_quer
   rejected->query.done->fail(error_code::overloaded,
                              std::to_string(desk_->queries_max) +
                                  " queries are waiting, and no group has more than this one");
+}
+
+void query_pool::answer_channels(actors::waiting_query&& query,
+                                 std::shared_ptr<persistence::group_state> data) {
+  answer(nullptr, std::move(query), std::move(data));
 }
 
 std::optional<query_worker_actor> query_pool::replace(const caf::actor_addr& ended) {

@@ -37,6 +37,9 @@ class query_pool {
 
   void answer(std::shared_ptr<const processor> p, actors::waiting_query&& query,
               std::shared_ptr<persistence::group_state> data);
+  /// Serves a codec::channel_query from the group's own records, as they are committed.
+  void answer_channels(actors::waiting_query&& query,
+                       std::shared_ptr<persistence::group_state> data);
   /// Puts a new worker in the place of one that has ended; none when it was no worker.
   std::optional<query_worker_actor> replace(const caf::actor_addr& ended);
   [[nodiscard]] std::vector<query_worker_actor> workers() const;

@@ -4,6 +4,7 @@
 #include <mutex>
 #include <utility>
 
+#include "codec/channel_rows.hpp"
 #include "persistence/apply_records.hpp"
 #include "persistence/database/state_keys.hpp"
 #include "persistence/group_agreement.hpp"
@@ -49,7 +50,8 @@ bool tells_of_cluster(raft::group_id group, const codec::backup_record& r) {
   if (r.space == static_cast<char>(state_space::own)) {
     // The other one is the address book: actors/fsm_caller.hpp.
     return r.key == agreement_key || r.key == foundings_key || r.key == "book" ||
-           r.key == restore_record_key || refers_to_log(r.key);
+           r.key == restore_record_key || r.key == codec::channel_control_key ||
+           refers_to_log(r.key);
   }
   auto& declared = cluster_keys();
   const std::lock_guard lock(declared.guard);

@@ -167,6 +167,7 @@ struct told_member {
   std::vector<raft::message> messages;
   std::vector<raft::log_index> applied;
   std::vector<actors::clock::duration> took;  ///< of each batch applied
+  std::vector<std::shared_ptr<const actors::channel_news>> channels;
   std::vector<raft::write_sequence> stable;
   std::vector<actors::fetched> fetched;
   std::vector<raft::node_id> lost;
@@ -194,6 +195,7 @@ inline actors::member_actor spawn_member(test_system& t, std::shared_ptr<told_me
                   hear->order.emplace_back("applied");
                   hear->applied.push_back(a.index);
                   hear->took.push_back(a.took);
+                  if (a.channels) hear->channels.push_back(a.channels);
                 },
                 [=](const actors::reconfigured&) { hear->order.emplace_back("reconfigured"); },
                 [=](const actors::exported&) { hear->order.emplace_back("exported"); },

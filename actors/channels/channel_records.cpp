@@ -1,0 +1,170 @@
+#include "actors/channels/channel_records.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "persistence/group_agreement.hpp"
+
+namespace troupe::actors {
+namespace {
+
+std::uint64_t queued_bytes_of(const codec::message_content& content) {
+  return content.payload.size() + content.why.size();
+}
+
+}  // namespace
+
+codec::channel_summary channel_summary_of(const state_view& own) {
+  const auto control = own.get(codec::channel_control_key);
+  const auto counts = own.get(codec::channel_counts_key);
+  return {
+      control ? readable_row(codec::decode_channel_control(*control)) : codec::channel_control{},
+      counts ? readable_row(codec::decode_channel_counts(*counts)) : codec::channel_counts{}};
+}
+
+codec::outgoing_row outgoing_row_of(const state_view& own, std::string_view receiver) {
+  const auto stored = own.get(codec::outgoing_key(receiver));
+  if (!stored) return {.receiver = std::string(receiver)};
+  return readable_row(codec::decode_outgoing_row(*stored));
+}
+
+void visit_queue(const state_view& own, const codec::channel_control& control,
+                 const codec::outgoing_row& row, std::uint64_t after,
+                 const std::function<bool(codec::queued_message&)>& visit) {
+  if (row.queued.count == 0 || after >= row.sent) return;
+  // Deleted messages would slow the scan down, so it begins behind them.
+  const auto from = codec::message_key(row.receiver, std::max(after, row.acknowledged) + 1);
+  own.scan(codec::queue_prefix(row.receiver), from, [&](auto /*key*/, std::string_view value) {
+    auto message = readable_row(codec::decode_queued_message({nullptr, value}));
+    if (message.sequence < first_sequence_at(control.thawed_at)) {
+      message.as_of = std::min(message.as_of, control.removals_at_thaw);
+    }
+    const bool is_last = message.sequence == row.sent;
+    return visit(message) && !is_last;
+  });
+}
+
+const codec::channel_summary& channel_records::summary() {
+  if (!summary_) summary_ = channel_summary_of(*own_);
+  return *summary_;
+}
+
+std::uint64_t channel_records::lineage() {
+  if (!lineage_) lineage_ = persistence::agreement_of(*own_).lineage;
+  return *lineage_;
+}
+
+const codec::outgoing_row& channel_records::outgoing(std::string_view receiver) {
+  if (outgoing_.receiver != receiver) outgoing_ = outgoing_row_of(*own_, receiver);
+  return outgoing_;
+}
+
+const codec::incoming_row& channel_records::incoming(std::string_view sender,
+                                                     codec::tenant_id tenant) {
+  if (incoming_.sender == sender && incoming_.tenant == tenant) return incoming_;
+  const auto stored = own_->get(codec::incoming_key(sender, tenant));
+  incoming_ = stored ? readable_row(codec::decode_incoming_row(*stored))
+                     : codec::incoming_row{.sender = std::string(sender), .tenant = tenant};
+  return incoming_;
+}
+
+channel_news& channel_records::news() {
+  return news_ ? *news_ : news_.emplace();
+}
+
+template <class Change>
+void channel_records::change_counts(const Change& change) {
+  auto changed = summary();
+  codec::channel_counts& counts = changed;
+  change(counts);
+  if (changed == summary()) return;
+  own_->put(codec::channel_counts_key, codec::encode_row(counts));
+  summary_ = changed;
+  news();
+}
+
+void channel_records::store(const codec::channel_control& control) {
+  const codec::channel_summary changed{control, summary()};
+  if (changed == summary()) return;
+  own_->put(codec::channel_control_key, codec::encode_row(control));
+  summary_ = changed;
+  news();
+}
+
+void channel_records::store_outgoing(bool existed, codec::queue_size before) {
+  const bool exists = outgoing_.sent != 0;
+  const auto key = codec::outgoing_key(outgoing_.receiver);
+  exists ? own_->put(key, codec::encode_row(outgoing_)) : own_->erase(key);
+  change_counts([&](codec::channel_counts& counts) {
+    counts.rows = counts.rows + (exists ? 1 : 0) - (existed ? 1 : 0);
+    counts.queued.count += outgoing_.queued.count - before.count;
+    counts.queued.bytes += outgoing_.queued.bytes - before.bytes;
+  });
+}
+
+void channel_records::store(codec::outgoing_row row) {
+  const bool existed = outgoing(row.receiver).sent != 0;
+  store_outgoing(existed, std::exchange(outgoing_, std::move(row)).queued);
+}
+
+void channel_records::receive(std::string_view sender, codec::tenant_id tenant,
+                              std::uint64_t sequence, bool is_gap) {
+  const bool is_new = incoming(sender, tenant).received == 0;
+  incoming_.received = sequence;
+  incoming_.gaps += is_gap ? 1 : 0;
+  own_->put(codec::incoming_key(sender, tenant), codec::encode_row(incoming_));
+  if (!is_new && !is_gap) return;
+  change_counts([&](codec::channel_counts& counts) {
+    counts.rows += is_new ? 1 : 0;
+    counts.gaps += is_gap ? 1 : 0;
+  });
+}
+
+bool channel_records::erase_incoming(std::string_view sender, codec::tenant_id tenant) {
+  if (incoming(sender, tenant).received == 0) return false;
+  own_->erase(codec::incoming_key(sender, tenant));
+  incoming_ = {};
+  change_counts([](codec::channel_counts& counts) { --counts.rows; });
+  return true;
+}
+
+void channel_records::count_dropped_returns(std::uint64_t count) {
+  change_counts([count](codec::channel_counts& counts) { counts.dropped_returns += count; });
+}
+
+void channel_records::end_sweep() {
+  change_counts([](codec::channel_counts& counts) { counts.rows_after_sweep = counts.rows; });
+}
+
+void channel_records::enqueue(std::string_view receiver, raft::log_index index,
+                              codec::message_content content, codec::tenant_id returns_to) {
+  const auto previous = outgoing(receiver).sent;
+  const auto before = outgoing_.queued;
+  const codec::queued_message message{std::max(previous + 1, first_sequence_at(index)), previous,
+                                      summary().removals_seen, returns_to, std::move(content)};
+  own_->put(codec::message_key(receiver, message.sequence), codec::encode_row(message));
+  outgoing_.sent = message.sequence;
+  outgoing_.queued = {before.count + 1, before.bytes + queued_bytes_of(message.content)};
+  store_outgoing(previous != 0, before);
+  if (auto& named = news().receivers; !named.contains(receiver)) named.emplace(receiver);
+}
+
+void channel_records::erase_head(codec::outgoing_row& row, const codec::queued_message& head) {
+  own_->erase(codec::message_key(row.receiver, head.sequence));
+  row.acknowledged = head.sequence;
+  row.queued = {row.queued.count - 1, row.queued.bytes - queued_bytes_of(head.content)};
+}
+
+void channel_records::drop_cache() {
+  summary_.reset();
+  outgoing_ = {};
+  incoming_ = {};
+}
+
+std::optional<channel_news> channel_records::news_so_far() {
+  if (news_) news_->summary = summary();
+  return news_;
+}
+
+}  // namespace troupe::actors

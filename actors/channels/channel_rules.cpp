@@ -1,0 +1,332 @@
+#include "actors/channels/channel_rules.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "actors/channels/channel_queries.hpp"
+#include "codec/applied_level.hpp"
+#include "codec/channel_commands.hpp"
+#include "codec/feature.hpp"
+#include "codec/group_name.hpp"
+#include "codec/limits.hpp"
+
+namespace troupe::actors {
+namespace {
+
+using codec::channel_outcome;
+using codec::channel_reply;
+using codec::content_kind;
+
+bool has_reached(codec::queue_size size, codec::queue_size limit, std::uint64_t factor = 1) {
+  return size.count >= factor * limit.count || size.bytes >= factor * limit.bytes;
+}
+
+/// Orders queues by how full they are.
+std::uint64_t fullness_of(codec::queue_size size) {
+  return std::max(size.bytes, size.count * (channel_queue_max.bytes / channel_queue_max.count));
+}
+
+channel_reply channel_waits(std::string_view why) {
+  return {.outcome = channel_outcome::later,
+          .why = std::string(why.substr(0, codec::message_bytes_max))};
+}
+
+channel_reply channel_is_frozen() {
+  return channel_waits("the group is being restored");
+}
+
+/// One channel command. Each call operator is the rule for its parameter.
+class channel_step {
+ public:
+  channel_step(const command& entry, channel_records& records, const message_applier& deliver)
+      : entry_(entry), records_(records), deliver_(deliver) {}
+
+  channel_reply operator()(const codec::see_removals& seen) {
+    codec::channel_control control = records_.summary();
+    control.removals_seen = seen.position;
+    records_.store(control);
+    return {};
+  }
+
+  channel_reply operator()(const codec::channel_message& message) {
+    auto replied = take(message);
+    replied.received = records_.incoming(message.sender, message.sender_tenant).received;
+    replied.fence = records_.summary().fence;
+    return replied;
+  }
+
+  channel_reply operator()(const codec::acknowledge_messages& wanted) {
+    if (records_.summary().is_frozen) return channel_is_frozen();
+    codec::queue_size deleted;
+    for (const auto& receipt : wanted.receipts) {
+      if (!acknowledge(receipt, deleted)) return {.outcome = channel_outcome::unfinished};
+    }
+    return {};
+  }
+
+  channel_reply operator()(const codec::bind_channel& wanted) {
+    if (records_.summary().is_frozen) return channel_is_frozen();
+    auto row = records_.outgoing(wanted.receiver);
+    if (row.bound == wanted.tenant && row.proof == wanted.proof) return {};
+    if (row.sent == 0 || row.bound != wanted.expected) return mismatch();
+    if (row.bound != wanted.tenant) {
+      const auto head = head_of(row);
+      if (head && is_for_predecessor(*head, wanted.tenant, wanted.removal_before))
+        return mismatch();
+      row.bound = wanted.tenant;
+      row.base = row.acknowledged;
+    }
+    row.proof = wanted.proof;
+    records_.store(std::move(row));
+    return {};
+  }
+
+  channel_reply operator()(const codec::give_back& wanted) {
+    if (records_.summary().is_frozen) return channel_is_frozen();
+    const auto head = message_to_give_back(wanted);
+    if (!head) return mismatch();
+    bool is_dropped = head->content.kind == content_kind::returned;
+    if (!is_dropped) {
+      const auto done = deliver(wanted.receiver, {.kind = content_kind::returned,
+                                                  .payload = head->content.payload,
+                                                  .code = error_code::unknown_group,
+                                                  .why = "the group " + wanted.receiver +
+                                                         " does not exist, or takes no messages"});
+      if (done.comes_again) return channel_waits(done.replied.error);
+      is_dropped = !done.replied.success;
+    }
+    if (is_dropped) records_.count_dropped_returns(1);
+    auto row = records_.outgoing(wanted.receiver);  // the processor may have sent more
+    records_.erase_head(row, *head);
+    if (row.queued.count == 0 && !row.bound) row.sent = 0;
+    records_.store(std::move(row));
+    return {};
+  }
+
+  channel_reply operator()(const codec::forget_peers& wanted) {
+    codec::channel_control control = records_.summary();
+    if (control.is_frozen) return channel_is_frozen();
+    for (const auto& peer : wanted.peers) {
+      // Otherwise a late copy of the removed sender's first message would be applied again.
+      if (records_.erase_incoming(peer.name, peer.tenant)) control.fence = entry_.index;
+      const auto& row = records_.outgoing(peer.name);
+      if (row.bound == peer.tenant && row.queued.count == 0) {
+        records_.store(codec::outgoing_row{.receiver = peer.name});
+      }
+    }
+    records_.store(control);
+    records_.end_sweep();
+    return {};
+  }
+
+  channel_reply operator()(const codec::thaw_channels& wanted) {
+    codec::channel_control control = records_.summary();
+    if (wanted.restore < control.restore) return with_summary(mismatch());
+    if (!control.is_frozen) return with_summary({});
+    control.is_frozen = false;
+    control.restore = wanted.restore;
+    control.fence = entry_.index;  // no message of the replaced history has this proof
+    control.thawed_at = entry_.index;
+    control.removals_at_thaw = control.removals_seen;
+    records_.store(control);
+    return with_summary({});
+  }
+
+  channel_reply operator()(const codec::close_channels& /*wanted*/) {
+    codec::channel_control control = records_.summary();
+    if (control.is_frozen) return with_summary(channel_is_frozen());
+    control.is_closing = true;
+    records_.store(control);
+    return with_summary({});
+  }
+
+ private:
+  static channel_reply mismatch() { return {.outcome = channel_outcome::mismatch}; }
+
+  channel_reply with_summary(channel_reply replied) {
+    replied.summary = records_.summary();
+    return replied;
+  }
+
+  delivery deliver(std::string_view sender, const codec::message_content& content) {
+    return deliver_({.index = entry_.index,
+                     .term = entry_.term,
+                     .data = content.payload,
+                     .version = entry_.version,
+                     .time = entry_.time,
+                     .is_returned = content.kind == content_kind::returned,
+                     .return_reason = content.reason,
+                     .return_code = content.code,
+                     .return_message = content.why,
+                     .sender = sender,
+                     .lineage = records_.lineage()});
+  }
+
+  /// None if the message is the next one, and may be applied now.
+  std::optional<channel_reply> hindrance(const codec::channel_message& message,
+                                         std::uint64_t received) {
+    const auto& summary = records_.summary();
+    if (summary.is_frozen) return channel_is_frozen();
+    // Two removals must not wait for each other.
+    if (summary.is_closing && !message.is_sender_closing) {
+      return channel_waits("the group is being removed");
+    }
+    if (message.proof != summary.fence)
+      return channel_reply{.outcome = channel_outcome::stale_proof};
+    if (message.previous > received && !message.is_head) {
+      return channel_reply{.outcome = channel_outcome::out_of_order};
+    }
+    // Returns have no limit, so a sender that takes none must be slowed down. The group with the
+    // shorter queue always accepts, so two groups never wait for each other.
+    if (!has_reached(summary.queued, channel_queue_max, channel_backlog_factor))
+      return std::nullopt;
+    const auto backlog = records_.outgoing(message.sender).queued;
+    if (has_reached(backlog, channel_queue_max, channel_backlog_factor) &&
+        fullness_of(backlog) > fullness_of(message.sender_queue)) {
+      return channel_waits("the sender must first receive the messages that are queued for it");
+    }
+    return std::nullopt;
+  }
+
+  channel_reply take(const codec::channel_message& message) {
+    const auto received = records_.incoming(message.sender, message.sender_tenant).received;
+    if (message.sequence <= received) return {};
+    if (auto replied = hindrance(message, received)) return *std::move(replied);
+    if (message.content.kind == content_kind::command && records_.summary().is_closing) {
+      // The removal may have reported the final position, so the sender might refund it too.
+      auto rejection = reply::refused("the group is being removed");
+      rejection.code = error_code::unknown_group;
+      return_to_sender(message, rejection);
+    } else if (message.content.kind != content_kind::nothing) {
+      const auto done = deliver(message.sender, message.content);
+      if (done.comes_again) return channel_waits(done.replied.error);
+      if (!done.replied.success) return_to_sender(message, done.replied);
+    }
+    records_.receive(message.sender, message.sender_tenant, message.sequence,
+                     message.previous != received);
+    return {};
+  }
+
+  void return_to_sender(const codec::channel_message& message, const reply& rejection) {
+    if (message.content.kind == content_kind::returned) return records_.count_dropped_returns(1);
+    records_.enqueue(message.sender, entry_.index,
+                     {content_kind::returned, message.content.payload, rejection.code,
+                      rejection.reason, rejection.error.substr(0, codec::message_bytes_max)},
+                     message.sender_tenant);
+  }
+
+  /// False if `deleted` has reached its limit, and messages are left that were received.
+  bool acknowledge(const codec::channel_receipt& receipt, codec::queue_size& deleted) {
+    const auto before = records_.outgoing(receipt.receiver);
+    auto row = before;
+    if (row.bound == receipt.tenant && receipt.received > row.acknowledged &&
+        !erase_received(row, receipt.received, deleted)) {
+      records_.store(std::move(row));
+      return false;
+    }
+    // This group was rolled back, perhaps to before it had this row.
+    if (row.queued.count == 0 && receipt.received > row.sent) {
+      if (std::exchange(row.bound, receipt.tenant) != receipt.tenant) row.base = 0;
+      row.sent = row.acknowledged = receipt.received;
+    }
+    if (row != before) records_.store(std::move(row));
+    return true;
+  }
+
+  bool erase_received(codec::outgoing_row& row, std::uint64_t received,
+                      codec::queue_size& deleted) {
+    bool is_finished = true;
+    std::uint64_t dropped = 0;
+    const auto before = row;
+    visit_queue(records_.view(), {}, before, 0, [&](const codec::queued_message& head) {
+      if (head.sequence > received) return false;
+      is_finished = !has_reached(deleted, channel_deletion_max);
+      if (!is_finished) return false;
+      deleted = {deleted.count + 1, deleted.bytes + head.content.payload.size()};
+      if (head.content.kind == content_kind::returned && head.returns_to != row.bound) ++dropped;
+      records_.erase_head(row, head);
+      return true;
+    });
+    if (dropped != 0) records_.count_dropped_returns(dropped);
+    return is_finished;
+  }
+
+  /// Without its payload.
+  std::optional<codec::queued_message> head_of(const codec::outgoing_row& row) {
+    std::optional<codec::queued_message> head;
+    visit_queue(records_.view(), records_.summary(), row, 0, [&](codec::queued_message& first) {
+      first.content.payload = {};
+      head = std::move(first);
+      return false;
+    });
+    return head;
+  }
+
+  std::optional<codec::queued_message> message_to_give_back(const codec::give_back& wanted) {
+    const auto& row = records_.outgoing(wanted.receiver);
+    if (row.bound != wanted.expected) return std::nullopt;
+    auto stored = records_.view().get(codec::message_key(wanted.receiver, wanted.sequence));
+    if (!stored) return std::nullopt;
+    auto message = readable_row(codec::decode_queued_message(raft::bytes(*std::move(stored))));
+    if (message.previous > row.acknowledged) return std::nullopt;
+    return message;
+  }
+
+  const command& entry_;
+  channel_records& records_;
+  const message_applier& deliver_;
+};
+
+std::uint64_t factor_of(message_claim claim) {
+  if (claim == message_claim::owed) return channel_owed_factor;
+  return claim == message_claim::spare ? channel_backlog_factor : 1;
+}
+
+send_error full_queue_error(std::string_view receiver, std::uint64_t factor) {
+  return {error_code::overloaded,
+          "the queue for the group " + std::string(receiver) + " has reached its limit of " +
+              std::to_string(factor * channel_queue_max.count) + " messages or " +
+              std::to_string(factor * channel_queue_max.bytes >> 20U) +
+              " MiB; try again when that group has received some"};
+}
+
+}  // namespace
+
+std::optional<send_error> objection_to_message(channel_records& records, std::string_view receiver,
+                                               std::size_t bytes, message_claim claim) {
+  if (!codec::supports(codec::applied_level(), codec::feature::channels)) {
+    return send_error(error_code::refused,
+                      "a group cannot send messages until the cluster's upgrade is finished");
+  }
+  if (!codec::is_valid_group_name(receiver) && codec::kind_named_by(receiver).empty()) {
+    return send_error(
+        error_code::invalid_argument,
+        "a message's receiver must be the name of a group, such as bank or bank:acme");
+  }
+  if (bytes > codec::channel_payload_bytes_max) {
+    return send_error(error_code::too_large, "the message for the group " + std::string(receiver) +
+                                                 " has " + std::to_string(bytes) +
+                                                 " bytes, and the limit is 4 MiB");
+  }
+  if (records.summary().is_closing && claim != message_claim::owed) {
+    return send_error(error_code::refused,
+                      "this group is being removed, so it cannot send to " + std::string(receiver));
+  }
+  const auto factor = factor_of(claim);
+  if (has_reached(records.outgoing(receiver).queued, channel_queue_max, factor)) {
+    return full_queue_error(receiver, factor);
+  }
+  return std::nullopt;
+}
+
+reply apply_channel_command(const command& entry, channel_records& records,
+                            const message_applier& deliver) {
+  const auto decoded = codec::decode_channel_command(entry.data);
+  if (!decoded) return reply::refused("the channel command is malformed: " + decoded.error().what);
+  return reply::ok(
+      codec::encode_channel_reply(std::visit(channel_step(entry, records, deliver), *decoded)));
+}
+
+}  // namespace troupe::actors
