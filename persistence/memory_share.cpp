@@ -99,7 +99,7 @@ extern "C" {
 [[gnu::visibility("hidden")]] decltype(&allocator_is_configured) troupe_configure_allocator() {
   if (&malloc_conf == nullptr || malloc_conf != nullptr) return allocator_is_configured;
   auto* const volatile get_limit = &::getrlimit;
-  rlimit limit{};
+  static rlimit limit;  // an unoptimized Clang would clear a local one with memset()
   if ((get_limit(RLIMIT_AS, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY) ||
       (get_limit(RLIMIT_DATA, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY)) {
     malloc_conf = "retain:false";
