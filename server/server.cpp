@@ -330,6 +330,8 @@ void end_permissions_with_groups(node& running, const apps::trouped_access& acce
       running.inside().cluster, running.io());
   running.inside().changer->precede_removals_with(
       [permissions](const auto& name, auto done) { permissions->end(name, std::move(done)); });
+  access.accounts->find_tenants_with(
+      [&running](const auto& app) { return groups::has_tenants_on(running, app); });
   if (!access.services.who->settings().enabled) return;
   permissions->follow_directory();
   access.accounts->check_groups_with([weak = std::weak_ptr(permissions)](const auto& group) {

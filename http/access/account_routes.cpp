@@ -5,7 +5,6 @@
 #include <array>
 
 #include "actors/recent_events.hpp"
-#include "codec/group_name.hpp"
 #include "http/access/access_routes.hpp"
 #include "http/access/access_services.hpp"
 #include "http/access/split_token.hpp"
@@ -463,13 +462,12 @@ void account_api::propose_permission(const exchange_ptr& call, std::string_view 
     self->propose(call, auth::permission_command{verb, {role, resource, action}}, done);
   };
   const auto resource = p.text("resource");
-  const std::string prefix(auth::group_resource_prefix);
-  const auto group = resource.starts_with(prefix) ? resource.substr(prefix.size()) : std::string();
-  const auto [name, id] = codec::split_exact_name(group);
-  if (id.is_none()) return change(resource);
+  const auto exact = accounts_->split_exact_resource(resource);
+  if (!exact) return change(resource);
+  const auto& group = exact->group;
   const auto catalog = std::dynamic_pointer_cast<group_catalog>(view_);
   if (!catalog) return call->respond(caused_by(404, "resource: there is no group " + group));
-  const auto proceed = [call, change, plain = prefix + std::string(name)](const error& why) {
+  const auto proceed = [call, change, plain = exact->plain](const error& why) {
     if (why.code == error_code::ok) return change(plain);
     const bool is_gone = why.code == error_code::unknown_group;
     call->respond(caused_by(is_gone ? 404 : 503, "resource: " + why.message));

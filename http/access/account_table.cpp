@@ -7,6 +7,7 @@
 
 #include "codec/group_name.hpp"
 #include "http/access/service_token.hpp"
+#include "http/access/tenant_names.hpp"
 #include "processors/configuration/narrow_actions.hpp"
 #include "processors/wildcard.hpp"
 
@@ -23,9 +24,13 @@ using processors::matches_wildcard;
 /// colons.
 constexpr std::array<std::string_view, 2> kinds{":naming/", ":config/"};
 
-bool names_one_group(std::string_view resource) {
-  return resource.starts_with(auth::group_resource_prefix) &&
-         resource.find('*') == std::string_view::npos;
+/// `KIND:KEY` if the permission names one group, or would if its app had tenants. Else empty.
+std::string group_named_by(const resource_pattern& pattern) {
+  std::string_view key;
+  if (pattern.namespace_id == group_namespace) key = pattern.name;
+  if (pattern.namespace_id == actor_namespace) key = tenant_in_actor_pattern(pattern.name);
+  if (key.empty() || key.contains('*') || pattern.group.contains('*')) return {};
+  return (pattern.group + ':').append(key);
 }
 
 }  // namespace
@@ -118,7 +123,28 @@ bool account_table::has_permission(std::string_view user, const Suffices& suffic
   return false;
 }
 
+bool account_table::permits_in_tenant(std::string_view user, const resource& what, access_mode how,
+                                      bool is_confirmed) const {
+  const auto tenant = tenant_in_actor_name(what.name);
+  bool is_named = false;
+  const bool has_wildcard =
+      has_permission(user, [&](std::string_view action, const resource_pattern& pattern) {
+        if (!action_permits(action, what, how) || !pattern.covers(what)) return false;
+        // A wildcard for the type also matches `TYPE/OTHER_TENANT`.
+        const auto named = tenant_in_actor_pattern(pattern.name);
+        is_named = is_named || named == tenant;
+        return named.empty();
+      });
+  if (has_wildcard || !is_named || is_confirmed) return has_wildcard || is_named;
+  // It may have been revoked while the group was confirmed.
+  return is_group_current_((what.group + ':').append(tenant)) &&
+         permits_in_tenant(user, what, how, true);
+}
+
 bool account_table::permits(std::string_view user, const resource& what, access_mode how) const {
+  if (what.is_actor && is_group_current_ && has_tenants(what.group)) {
+    return permits_in_tenant(user, what, how, false);
+  }
   if (!what.is_group || !is_group_current_) return may_soon_permit(user, what, how);
   bool is_named = false;
   const bool has_wildcard =
@@ -137,6 +163,7 @@ bool account_table::permits(std::string_view user, const resource& what, access_
 
 bool account_table::may_soon_permit(std::string_view user, const resource& what,
                                     access_mode how) const {
+  if (what.is_actor && has_tenants(what.group)) return permits_in_tenant(user, what, how, true);
   return has_permission(user, [&](std::string_view action, const resource_pattern& pattern) {
     return action_permits(action, what, how) && pattern.covers(what);
   });
@@ -144,15 +171,37 @@ bool account_table::may_soon_permit(std::string_view user, const resource& what,
 
 bool account_table::are_groups_current(std::string_view user) const {
   std::vector<std::string> named;
+  std::vector<std::string> tenants;
   const bool may_do_all =
       has_permission(user, [&](std::string_view, const resource_pattern& pattern) {
-        if (pattern.namespace_id != group_namespace) return false;
-        auto group = pattern.group + ':' + pattern.name;
-        if (group.find('*') == std::string::npos) named.push_back(std::move(group));
+        auto& list = pattern.namespace_id == group_namespace ? named : tenants;
+        if (auto group = group_named_by(pattern); !group.empty()) list.push_back(std::move(group));
         return false;
       });
+  for (auto& group : tenants) {
+    if (has_tenants(group.substr(0, group.find(':')))) named.push_back(std::move(group));
+  }
   return may_do_all || !is_group_current_ ||
          std::ranges::all_of(named, std::cref(is_group_current_));
+}
+
+std::optional<account_table::exact_resource> account_table::split_exact_resource(
+    std::string_view written) const {
+  auto pattern = resource_pattern::parse(written).value_or(resource_pattern{});
+  std::string_view key = pattern.name;
+  if (pattern.namespace_id == actor_namespace && has_tenants(pattern.group)) {
+    key.remove_prefix(std::min(key.size(), key.find('/') + 1));
+    const auto at = tenant_in_actor_name(pattern.name).size();
+    key = key.substr(0, key.find_first_not_of("0123456789", at + 1));
+  } else if (pattern.namespace_id != group_namespace) {
+    return std::nullopt;
+  }
+  auto group = (pattern.group + ':').append(key);
+  if (codec::split_exact_name(group).id.is_none()) return std::nullopt;
+  const auto id = key.substr(key.find('@'));
+  pattern.name.erase(static_cast<std::size_t>(id.data() - pattern.name.data()), id.size());
+  return exact_resource{std::move(group),
+                        pattern.namespace_id + ':' + pattern.group + ':' + pattern.name};
 }
 
 bool account_table::permits_written(std::string_view user, std::string_view written,
@@ -247,14 +296,13 @@ std::vector<account_table::permission_row> account_table::permissions_of(
 std::vector<account_table::permission_row> account_table::permissions_naming(
     std::string_view name) const {
   const bool is_kind = codec::is_valid_kind(name);
-  const auto wanted =
-      std::string(auth::group_resource_prefix).append(name).append(is_kind ? ":" : "");
+  const auto wanted = std::string(name).append(is_kind ? ":" : "");
   const std::shared_lock lock(guard_);
   std::vector<permission_row> rows;
-  for (auto at = known_.of_one_group.lower_bound({wanted, std::string(), std::string()});
+  for (auto at = known_.of_one_group.lower_bound({wanted, "", "", ""});
        at != known_.of_one_group.end(); ++at) {
-    const auto& [written, role, action] = *at;
-    if (is_kind ? !written.starts_with(wanted) : written != wanted) break;
+    const auto& [group, written, role, action] = *at;
+    if (is_kind ? !group.starts_with(wanted) : group != wanted) break;
     rows.push_back({role, written, action});
   }
   return rows;
@@ -310,15 +358,19 @@ void account_table::permission_put(const auth::permission& p) {
   auto pattern = resource_pattern::parse(p.resource);
   // Proposed past the HTTP interface, which refuses it: permits nothing, and is listed.
   if (!pattern) pattern.emplace();
+  const auto group = group_named_by(*pattern);
   const std::lock_guard lock(guard_);
   told().permissions[std::string(p.role)].insert_or_assign(
       {std::string(p.resource), std::string(p.action)}, std::move(*pattern));
-  if (names_one_group(p.resource)) told().of_one_group.emplace(p.resource, p.role, p.action);
+  if (!group.empty()) told().of_one_group.emplace(group, p.resource, p.role, p.action);
 }
 
 void account_table::permission_erased(const auth::permission& p) {
+  const auto group =
+      group_named_by(resource_pattern::parse(p.resource).value_or(resource_pattern{}));
   const std::lock_guard lock(guard_);
-  told().of_one_group.erase({std::string(p.resource), std::string(p.role), std::string(p.action)});
+  told().of_one_group.erase(
+      {group, std::string(p.resource), std::string(p.role), std::string(p.action)});
   auto& all = told().permissions;
   const auto found = all.find(p.role);
   if (found == all.end()) return;

@@ -88,6 +88,21 @@ class account_table final : public processors::auth::account_observer {
   void check_groups_with(std::function<bool(const std::string& group)> is_current) {
     is_group_current_ = std::move(is_current);
   }
+  /// In an app for which `is_divided` is true, a permission that names a tenant covers no other
+  /// one, and is like one that names the tenant's group. Call it before the first request.
+  void find_tenants_with(std::function<bool(const std::string& app)> is_divided) {
+    has_tenants_ = std::move(is_divided);
+  }
+  /// Whether the app has a group for each tenant.
+  [[nodiscard]] bool has_tenants(const std::string& app) const {
+    return has_tenants_ && has_tenants_(app);
+  }
+  /// For a resource that names a group by its exact name, also as an actor's tenant.
+  struct exact_resource {
+    std::string group;  ///< the exact name
+    std::string plain;  ///< the resource without the ID
+  };
+  [[nodiscard]] std::optional<exact_resource> split_exact_resource(std::string_view written) const;
   /// Whether check_groups_with() holds back none of the user's permissions.
   [[nodiscard]] bool are_groups_current(std::string_view user) const;
   /// Like permits(), for a resource and an action as a permission writes them. False if it is
@@ -125,7 +140,8 @@ class account_table final : public processors::auth::account_observer {
   [[nodiscard]] std::vector<role_row> roles() const;  ///< by user, then role
   [[nodiscard]] std::vector<permission_row> permissions() const;
   [[nodiscard]] std::vector<permission_row> permissions_of(std::string_view user) const;
-  /// Those without a wildcard for the group `KIND:KEY`, or for any group of the kind `KIND`.
+  /// Those without a wildcard for the group `KIND:KEY`, or for any group of the kind `KIND`. That
+  /// includes those for the actors of one tenant.
   [[nodiscard]] std::vector<permission_row> permissions_naming(std::string_view name) const;
 
   // account_observer
@@ -144,6 +160,9 @@ class account_table final : public processors::auth::account_observer {
  private:
   template <class Suffices>
   [[nodiscard]] bool has_permission(std::string_view user, const Suffices& suffices) const;
+  /// `is_confirmed`: a permission that names the tenant needs no check_groups_with().
+  [[nodiscard]] bool permits_in_tenant(std::string_view user, const resource& what, access_mode how,
+                                       bool is_confirmed) const;
 
   /// By resource as written and action.
   using role_permissions = std::map<std::pair<std::string, std::string>, resource_pattern>;
@@ -157,8 +176,8 @@ class account_table final : public processors::auth::account_observer {
     std::map<std::string, stored_account, std::less<>> users;
     std::map<std::string, std::set<std::string, std::less<>>, std::less<>> roles;  ///< of users
     std::map<std::string, role_permissions, std::less<>> permissions;              ///< of roles
-    /// Those that name one group: the resource, the role and the action.
-    std::set<std::tuple<std::string, std::string, std::string>> of_one_group;
+    /// Those that may name one group: the group, the resource, the role and the action.
+    std::set<std::tuple<std::string, std::string, std::string, std::string>> of_one_group;
   };
   /// What is being told anew stands beside what is known until it is complete.
   tables& told() { return loading_ ? *loading_ : known_; }
@@ -168,6 +187,7 @@ class account_table final : public processors::auth::account_observer {
   std::optional<tables> loading_;
   bool loaded_ = false;
   std::function<bool(const std::string& group)> is_group_current_;
+  std::function<bool(const std::string& app)> has_tenants_;
 };
 
 }  // namespace troupe::http

@@ -10,8 +10,11 @@
 #include "durable/app_definition.hpp"
 #include "durable/encoding/schema.hpp"
 #include "durable/encoding/start_signal.hpp"
+#include "durable/ownership.hpp"
 #include "durable/protocol.hpp"
 #include "groups/requests/shard_names.hpp"
+#include "http/access/client_replies.hpp"
+#include "http/access/tenant_names.hpp"
 #include "processors/configuration/narrow_actions.hpp"
 #include "processors/fixed_width.hpp"
 
@@ -127,6 +130,52 @@ std::optional<actor_use> actor_requested_by(const codec::request& r) {
   return std::nullopt;
 }
 
+/// Otherwise the error would tell a user which other tenants exist. The app's own name is no group,
+/// and a client that tries it learns that the app has tenants.
+bool is_sent_to_own_tenant(const resource& touched, std::string_view group) {
+  const auto name = codec::split_exact_name(group).name;
+  return name == touched.group ||
+         name == durable::tenant_group_name(touched.group, tenant_in_actor_name(touched.name));
+}
+
+error check_actor_access(const account_table& accounts, std::string_view user,
+                         const std::string& app, const codec::request& r) {
+  const auto use = actor_requested_by(r);
+  if (!use) {
+    return not_authorized("only administrators may do more than call, watch and list actors");
+  }
+  const bool writes = r.kind == codec::request_kind::propose;
+  resource touched{.namespace_id = std::string(actor_namespace),
+                   .group = app,
+                   .name = use->actor.type + '/' + use->actor.key,
+                   .is_actor = true};
+  // Matching a wildcard takes time, and no actor has a longer address or handler name.
+  const bool is_address = touched.name.size() <= 2 * durable::key_bytes_max + 1;
+  if (!is_address) return durable::check_key("actor type and key", touched.name);
+  const bool has_tenants = accounts.has_tenants(app);
+  if (has_tenants && !is_sent_to_own_tenant(touched, r.group)) {
+    return not_authorized("the key does not start with this group's tenant");
+  }
+  for (const auto* const action : {&use->action, &use->second_action}) {
+    if (action->empty()) continue;
+    touched.action = action->substr(0, durable::key_bytes_max);
+    // A state may have fields that its queries withhold, so r does not include it.
+    const bool is_narrow = *action == processors::auth::action_states;
+    const auto broad = writes ? access_mode::write : access_mode::read;
+    const auto how = is_narrow ? access_mode::narrow : broad;
+    if (accounts.permits(user, touched, how)) continue;
+    if (has_tenants && accounts.may_soon_permit(user, touched, how)) return group_not_confirmed();
+    if (is_narrow) {
+      return not_authorized("this needs the permission states on @actor:" + touched.group + ':' +
+                            touched.name);
+    }
+    return not_authorized(std::string("this needs the permission ") + (writes ? "w" : "r") +
+                          " on @actor:" + touched.group + ':' + touched.name + ", or " +
+                          touched.action);
+  }
+  return {};
+}
+
 }  // namespace
 
 error check_client_request(
@@ -142,8 +191,9 @@ error check_client_request(
   }
   if (accounts.is_administrator(user)) return {};
   if (r.group == codec::catalog_name) return check_catalog_access(accounts, user, r);
-  const std::string app(groups::app_named_by(r.group));
-  if (const auto used = group_used_by(r)) {
+  const auto app = app_addressed_by(accounts, r.group);
+  const bool has_tenants = accounts.has_tenants(app);
+  if (const auto used = has_tenants ? std::nullopt : group_used_by(r)) {
     // An app's shards have such names too, and no permission for groups must reach them.
     const bool is_permitted = accounts.permits(user, *used, access_mode::narrow);
     if (is_kind && is_kind(used->group)) {
@@ -156,36 +206,12 @@ error check_client_request(
       return {error_code::unknown_group, "this node has no kind '" + used->group + "'", {}};
     }
   }
-  if (r.kind == codec::request_kind::query_local && r.group == groups::shard_count_name(app)) {
+  // With data, it would be a request to the tenant of that name.
+  if (r.kind == codec::request_kind::query_local && r.group == groups::shard_count_name(app) &&
+      (!has_tenants || r.data.size() == 0)) {
     return {};
   }
-  const auto use = actor_requested_by(r);
-  if (!use) {
-    return not_authorized("only administrators may do more than call, watch and list actors");
-  }
-  const bool writes = r.kind == codec::request_kind::propose;
-  resource touched{.namespace_id = std::string(actor_namespace),
-                   .group = app,
-                   .name = use->actor.type + '/' + use->actor.key,
-                   .is_actor = true};
-  // Matching a wildcard takes time, and no actor has a longer address or handler name.
-  const bool is_address = touched.name.size() <= 2 * durable::key_bytes_max + 1;
-  if (!is_address) return durable::check_key("actor type and key", touched.name);
-  for (const auto* const action : {&use->action, &use->second_action}) {
-    if (action->empty()) continue;
-    touched.action = action->substr(0, durable::key_bytes_max);
-    // A state may have fields that its queries withhold, so r does not include it.
-    const bool is_narrow = *action == processors::auth::action_states;
-    const auto broad = writes ? access_mode::write : access_mode::read;
-    if (accounts.permits(user, touched, is_narrow ? access_mode::narrow : broad)) continue;
-    if (is_narrow) {
-      return not_authorized("this needs the permission states on @actor:" + touched.group + ':' +
-                            touched.name);
-    }
-    return not_authorized(std::string("this needs the permission ") + (writes ? "w" : "r") +
-                          " on @actor:" + touched.group + ':' + touched.name + ", or " +
-                          touched.action);
-  }
+  if (auto why = check_actor_access(accounts, user, app, r); why.code != error_code::ok) return why;
   // Any other group would take the bytes for a request of its own.
   if (!schema_of(app)) {
     return {error_code::unknown_group, "this node has no app '" + app + "'", {}};

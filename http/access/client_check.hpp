@@ -22,8 +22,9 @@ actors::client_check check_client_account(std::shared_ptr<authenticator> who);
 
 /// An administrator may send anything. Other users may only call, query, watch and list the actors
 /// that their permissions cover, and create, remove, list and use the groups that those cover. A
-/// client whose credential has ended may do nothing. Errors: refused; unknown_group if the node
-/// knows no such app or kind; no_leader while a permission for a group is not confirmed yet.
+/// tenant's group is used only through its actors, never by a permission for groups. A client whose
+/// credential has ended may do nothing. Errors: refused; unknown_group if the node knows no such
+/// app or kind; no_leader while a permission for a group is not confirmed yet.
 [[nodiscard]] error check_client_request(
     const account_table& accounts, const std::string& client, const codec::request& r,
     const std::function<std::shared_ptr<const durable::schema>(const std::string&)>& schema_of,

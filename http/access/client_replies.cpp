@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "codec/group_name.hpp"
 #include "durable/encoding/schema.hpp"
 #include "durable/protocol.hpp"
 #include "durable/workflow/public_errors.hpp"
@@ -52,6 +53,12 @@ std::optional<std::string> public_bytes(std::string_view bytes, const replying_a
 
 }  // namespace
 
+std::string app_addressed_by(const account_table& accounts, std::string_view group) {
+  std::string kind(codec::kind_named_by(codec::split_exact_name(group).name));
+  if (!kind.empty() && accounts.has_tenants(kind)) return kind;
+  return std::string(groups::app_named_by(group));
+}
+
 bool sees_exceptions(const account_table& accounts, std::string_view user, const std::string& app,
                      const durable::actor_address& actor) {
   const resource state{.namespace_id = std::string(actor_namespace),
@@ -75,7 +82,7 @@ completion filter_client_reply(
     completion done) {
   const auto user = std::string_view(client).substr(0, client.find('\0'));
   if (accounts.is_administrator(user)) return done;
-  const std::string app(groups::app_named_by(r.group));
+  const auto app = app_addressed_by(accounts, r.group);
   const auto active = schema_of(app);
   auto from = active ? actor_replying_to(r) : std::nullopt;
   bool is_run = false;

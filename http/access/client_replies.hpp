@@ -18,6 +18,9 @@ struct actor_address;
 
 namespace troupe::http {
 
+/// The app that a native request to this group is for, if it is for one.
+[[nodiscard]] std::string app_addressed_by(const account_table& accounts, std::string_view group);
+
 /// True for an administrator, and for a user who may list the actor's state, because that of a run
 /// has the same text.
 [[nodiscard]] bool sees_exceptions(const account_table& accounts, std::string_view user,

@@ -1,5 +1,6 @@
 // group_permissions: makes a permission that names one group of a kind, without a wildcard, end
-// with that group. Independent of requests, and of how a group is removed.
+// with that group. So does one for the actors of one tenant. Independent of requests, and of how a
+// group is removed.
 //
 // Two rules do that. The permissions are revoked before the removal is proposed, so a failure in
 // between leaves a group without them, and never them without the group. And a node uses such a
