@@ -52,9 +52,9 @@ constexpr input_rule input_rules[] = {
     {"POST", "contents", " groups "},
     {"POST", "tokens", " user name ", body_form::fields},
     {"DELETE", "tokens", " user name ", body_form::fields},
-    // A script for Nacos may send its `group` with every request. Users belong to none.
-    {"POST", "import/user", " username hash role ", body_form::fields, " group "},
-    {"POST", "import/marks", " marks ", body_form::fields, " group "},
+    // A script for Nacos may send its `group` and `tenant` with every request. Users have neither.
+    {"POST", "import/user", " username hash role ", body_form::fields, " group tenant "},
+    {"POST", "import/marks", " marks ", body_form::fields, " group tenant "},
     // These take all the fields of a Nacos publication.
     {"POST", "import/config", "*", body_form::fields},
     {"DELETE", "import/config", "*", body_form::fields},
@@ -64,8 +64,8 @@ constexpr input_rule input_rules[] = {
     {"POST", "erasure", {}, body_form::fields, " phase wait_ms "},
     {"POST", "kv/forget-events", {}, body_form::fields, " before "},
     {"POST", "apps/*/resharding", {}, body_form::fields, " shards dry_run "},
-    {"POST", "apps/*/start", {}, body_form::fields},
-    {"POST", "apps/*/reset-time", {}, body_form::fields},
+    {"POST", "apps/*/start", {}, body_form::fields, " tenant "},
+    {"POST", "apps/*/reset-time", {}, body_form::fields, " tenant "},
     // The other operations of an app check their parameters themselves.
     {"POST", "apps/*/*", {}, body_form::fields, "*"},
 };

@@ -79,7 +79,7 @@ constexpr guarantee parameter_guarantees[] = {
     {" recurse recursive rangeend ", key_routes, prefix_advice, no_route, {}, true},
     {" prefix ", key_routes, prefix_advice, key_list, "prefix", true},
     {" if unless condition conditions ", unread_part, "this request would take effect in any case"},
-    {" app group id kind name type key prefix shard timer phase ", unread_part,
+    {" app group id kind name type key prefix shard tenant timer phase ", unread_part,
      "this request would not be limited to that"},
 };
 

@@ -13,6 +13,7 @@
 #include "cluster/placement/directory/apply.hpp"
 #include "cluster/placement/wording.hpp"
 #include "codec/group_name.hpp"
+#include "durable/host/hosted_app.hpp"
 #include "node/node_internals.hpp"
 
 namespace troupe::groups {
@@ -27,6 +28,9 @@ raft::unexpected<error> cannot_reshard(const std::string& app, const std::string
 
 raft::expected<std::shared_ptr<const placement::directory>, error> directory_with(
     node& on, const std::string& app) {
+  if (const auto hosted = durable::find_app(on, app); hosted && hosted->has_tenants()) {
+    return cannot_reshard(app, "it has a group for each tenant instead of shards");
+  }
   auto state = current_directory(on);
   if (!state || ((*state)->apps.contains(app) && !(*state)->is_kind(app))) return state;
   return raft::unexpected(error{

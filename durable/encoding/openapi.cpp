@@ -560,6 +560,10 @@ document list_operation(const schema& active, const std::string& type, openapi_t
        parameter("limit", "query", "The most keys to return.", range_schema(1, 1000)),
        parameter("states", "query", "Whether to return the states too.", {{"type", "boolean"}}),
        timeout_parameter(), consistency_parameter()});
+  if (active.has_tenants) {
+    parameters[0]["description"] = "Only keys that begin with it. It starts with a tenant's name.";
+    parameters[0]["required"] = true;
+  }
   add_conditions(parameters, active, active.actors.at(type), types);
   auto page = object_with({{"keys", {{"type", "array"}, {"items", text}}},
                            {"next", {{"type", "string"}, {"nullable", true}}}});

@@ -147,8 +147,8 @@ void send_for_caller(const exchange_ptr& call, const app_ptr& app, std::uint32_t
     options.timeout = left;
     send(options, std::move(then));
   };
-  app->callers()->send_in_turn({call->user(), shard}, options.timeout, std::move(in_turn),
-                               std::move(done));
+  app->callers()->send_in_turn({call->user(), shard, std::string(app->tenant_name())},
+                               options.timeout, std::move(in_turn), std::move(done));
 }
 
 void send_actor_query(const exchange_ptr& call, const app_ptr& app, const actor_path& path,
@@ -192,14 +192,17 @@ void send_actor_command(const exchange_ptr& call, const app_ptr& app, const acto
   const auto shard = app->shard_of(path.actor);
   if (auto* const batched = dynamic_cast<batched_call*>(call.get())) {
     if (batched->lane) {
+      if (!batched->lane->fits(app->tenant_name())) {
+        return call->respond(tenant_lane_response(app->tenant_name()));
+      }
       called.lane_shard = {shard, app->shard_count()};
       command.id = batched->lane->id_for(call->user(), *called.active, path.actor);
       called.has_position = command.id.position != 0;
     }
     batched->is_proposed = true;
   }
-  // An end user may not ask the other nodes whether they lead.
-  called.is_forwarded = !app->leads_a_shard() && !call->end_user();
+  // An end user may not ask the other nodes whether they lead, and no node leads all tenants.
+  called.is_forwarded = !call->end_user() && app->tenant_name().empty() && !app->leads_a_shard();
   called.is_start = !called.run_handler.empty() &&
                     (path.name == "start" || durable::is_extended_start(path.name));
   const bool has_workers = app->definition().has_workers;

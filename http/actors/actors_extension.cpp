@@ -9,6 +9,7 @@
 #include "http/actors/app_document.hpp"
 #include "http/actors/app_metrics.hpp"
 #include "http/actors/call_batch.hpp"
+#include "http/actors/tenant_choice.hpp"
 #include "http/actors/token_issuing.hpp"
 #include "http/wire/request_notes.hpp"
 
@@ -73,12 +74,15 @@ void route_actor_request(const app_source& apps, const guard& door, const exchan
   if (path->has_unused_key) {
     return call->respond(invalid_argument("key: needs '-' in place of the key in the path"));
   }
-  const auto app = apps.find(path->app);
-  if (!app) return respond_without_app(apps, call, path->app);
+  const auto whole = apps.find(path->app);
+  if (!whole) return respond_without_app(apps, call, path->app);
   if (r.method == "POST" && !path->is_of_tokens()) {
     auto* const counted = dynamic_cast<counts_twice*>(call.get());
-    if (counted != nullptr) counted->also_count_in(apps.tallies->of(app));
+    if (counted != nullptr) counted->also_count_in(apps.tallies->of(whole));
   }
+  const auto chosen = tenant_for_path(whole, r, *path);
+  if (!chosen) return call->respond(chosen.error());
+  const auto& app = *chosen;
   const auto shard = shard_for(*app, *path);
   if (app->knows_schema(shard)) return serve_actor_request(door, call, app, *path);
   app->fetch_schema(shard, schema_timeout(r), [&door, call, app, path = *path](const error& why) {

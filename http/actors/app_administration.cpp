@@ -12,6 +12,7 @@
 #include "http/actors/app_status.hpp"
 #include "http/actors/run_export.hpp"
 #include "http/actors/run_operations.hpp"
+#include "http/actors/tenant_choice.hpp"
 
 namespace troupe::http {
 
@@ -127,7 +128,7 @@ json describe_backlog(const durable::backlog& backlog) {
 
 response describe_actor(const durable::schema& active, const durable::actor_address& actor,
                         const durable::inspect_reply& reply, durable::json_form form,
-                        const std::string& tables) {
+                        const std::string& tables, std::string_view tenant) {
   const auto backlog = reply.backlog.value_or(durable::backlog{});
   const bool has_backlog = backlog.pause != durable::pause_reason::none ||
                            backlog.inbox.count != 0 || backlog.message_bytes != 0;
@@ -142,6 +143,7 @@ response describe_actor(const durable::schema& active, const durable::actor_addr
     state = *std::move(converted);
   }
   json head{{"version", reply.version}, {"truncated", reply.is_truncated}};
+  if (!tenant.empty()) head["tenant"] = tenant;
   if (reply.backlog) head.update(describe_backlog(backlog));
   auto text = with_json_member(head, "state", state);
   append_json_member(text, "pending", describe_work(active, reply.pending, form));
@@ -255,7 +257,8 @@ void inspect_actor(const exchange_ptr& call, const app_ptr& app, const actor_pat
   const auto inspect = [call, app, shard, actor = path.actor, options = given->options,
                         form = given->form](std::string tables) {
     auto render = [=, tables = std::move(tables)](const auto& reply) {
-      return describe_actor(*output_schema(app, shard), actor, reply, form, tables);
+      return describe_actor(*output_schema(app, shard), actor, reply, form, tables,
+                            app->tenant_name());
     };
     app->query(shard, durable::inspect_query{actor}, options,
                respond_to_read<durable::inspect_reply>(call, render, values_inline_bytes_max));
@@ -273,35 +276,45 @@ void inspect_actor(const exchange_ptr& call, const app_ptr& app, const actor_pat
 }
 
 void add_app_routes(router& routes, const app_source& apps) {
-  routes.add("GET", "/admin/v1/apps",
-             [apps](const exchange_ptr& call, const std::string&) { list_apps(call, apps.all()); });
+  routes.add("GET", "/admin/v1/apps", [apps](const exchange_ptr& call, const std::string&) {
+    // The survey of an app with tenants visits each of this node's replicas.
+    post_aside(call, [call, all = apps.all()] { list_apps(call, all); });
+  });
   const auto add = [&](const char* method, const std::string& path,
-                       const std::function<void(const exchange_ptr&, const app_ptr&)>& handle) {
+                       const std::function<void(const exchange_ptr&, const app_ptr&)>& handle,
+                       tenant_need need = tenant_need::one) {
     routes.add(method, "/admin/v1/apps/{app}/" + path,
-               [apps, handle](const exchange_ptr& call, const std::string& name) {
+               [apps, handle, need](const exchange_ptr& call, const std::string& name) {
                  const auto app = apps.find(name);
-                 app ? handle(call, app) : respond_without_app(apps, call, name);
+                 if (!app) return respond_without_app(apps, call, name);
+                 const auto chosen = tenant_for_operation(app, call->request(), need);
+                 chosen ? handle(call, *chosen) : call->respond(chosen.error());
                });
   };
   add("GET", "effects", list_effects);
   add("GET", "dead-letters", list_dead_letters);
   add("GET", "paused", list_paused);
-  add("GET", "versions", list_app_versions);
+  add("GET", "versions", list_app_versions, tenant_need::one_or_all);
   add("GET", "journal", export_journal);
   for (const bool is_preview : {true, false}) {
-    add(is_preview ? "GET" : "POST", "activate",
+    add(
+        is_preview ? "GET" : "POST", "activate",
         [is_preview](const exchange_ptr& call, const app_ptr& app) {
           activate_app_version(call, app, is_preview);
-        });
+        },
+        tenant_need::one_or_all);
   }
   add("POST", "cancel-effect", cancel_effect);
 
-  const auto post = [&](const char* path, auto operate, const auto& how) {
-    add("POST", path,
-        [operate, how](const exchange_ptr& call, const app_ptr& app) { operate(call, app, how); });
+  const auto post = [&](const char* path, auto operate, const auto& how,
+                        tenant_need need = tenant_need::one) {
+    add(
+        "POST", path,
+        [operate, how](const exchange_ptr& call, const app_ptr& app) { operate(call, app, how); },
+        need);
   };
-  post("pause", set_app_paused, true);
-  post("resume", set_app_paused, false);
+  post("pause", set_app_paused, true, tenant_need::one_or_all);
+  post("resume", set_app_paused, false, tenant_need::one_or_all);
   post("pause-actor", control_actor, durable::actor_action::pause);
   post("resume-actor", control_actor, durable::actor_action::resume);
   post("purge-actor", control_actor, durable::actor_action::purge);
@@ -315,8 +328,8 @@ void add_app_routes(router& routes, const app_source& apps) {
   post("delete-runs", operate_runs, run_operation::erase);
   post("retry", resolve_dead_letters, true);
   post("drop", resolve_dead_letters, false);
-  post("start", start_app, apps.check_start);
-  post("reset-time", command_all_shards, durable::reset_time_command{});
+  post("start", start_app, apps.check_start, tenant_need::one_or_all);
+  post("reset-time", command_all_shards, durable::reset_time_command{}, tenant_need::one_or_all);
 }
 
 }  // namespace troupe::http

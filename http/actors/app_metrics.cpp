@@ -26,9 +26,11 @@ struct local_app : durable::shard_report, durable::app_report {
   local_app(const durable::hosted_app& app, durable::app_report report, const node_status& here)
       : shard_report(local_total_of(report)), app_report(std::move(report)) {
     const auto& defined = app.definition();
-    has_leaders = std::ranges::none_of(here.groups, [&defined](const group_status& g) {
-      return g.app == defined.name && (!g.available || g.core.soft.leader.is_none());
-    });
+    // One tenant without a leader does not stop the app, and the kind's metrics count it.
+    has_leaders =
+        app.has_tenants() || std::ranges::none_of(here.groups, [&defined](const group_status& g) {
+          return g.app == defined.name && (!g.available || g.core.soft.leader.is_none());
+        });
     // Prometheus sees no increase in a counter that begins above zero, as on a new leader.
     for (const auto& [type, actor] : defined.actors) {
       for (const auto& [name, handler] : actor.handlers) {
@@ -121,7 +123,9 @@ constexpr metrics::metric_of<local_app> app_table[] = {
     {"troupe_app_channel_gaps_total", "Times that messages between shards were lost or repeated.",
      counter, [](const local_app& r) { return number(r.counters.channel_gaps); }},
     {"troupe_app_local_shards", "Shards with a replica on this node.", gauge,
-     [](const local_app& r) { return number(r.shards.size()); }},
+     [](const local_app& r) {
+       return number(std::max<std::uint64_t>(r.shards.size(), r.local_tenants));
+     }},
     {"troupe_app_timers_fired_total", "Timers that fired.", counter,
      [](const local_app& r) { return number(r.counters.timer_delay.count); }},
     {"troupe_app_timer_delay_seconds_total", "Sum of the times by which timers fired late.",

@@ -25,6 +25,7 @@ or_refusal<query_string> read_only_these(const request& r, const parameter_names
   std::set<std::string_view> seen;
   for (const auto& [name, value] : query->values.all()) {
     if (std::ranges::count(of_any_route, name) != 0) continue;
+    if (name == tenant_parameter && r.path.starts_with("/admin/v1/apps/")) continue;
     if (std::ranges::count(known, name) == 0) {
       return malformed_part(name + ": is not a parameter of this request");
     }

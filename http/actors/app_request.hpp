@@ -30,6 +30,9 @@ inline constexpr std::size_t inline_json_bytes_max = 64U << 10U;
 /// would save a round trip at another.
 inline constexpr std::string_view forwarded_header = "Troupe-Forwarded";
 
+/// Every route below /admin/v1/apps takes it; see tenant_choice.hpp.
+inline constexpr std::string_view tenant_parameter = "tenant";
+
 response not_a_worker_app(const durable::hosted_app& app);
 
 using parameter_names = std::vector<std::string_view>;

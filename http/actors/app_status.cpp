@@ -3,7 +3,6 @@
 #include <array>
 #include <atomic>
 
-#include "codec/group_name.hpp"
 #include "codec/status_texts.hpp"
 #include "durable/host/worker_host.hpp"
 
@@ -71,16 +70,12 @@ void add_report(nlohmann::ordered_json& out, const durable::shard_report& report
   out["last_gap_ms"] = time_or_null(status.last_gap_ms);
 }
 
-std::string group_of_shard(const durable::hosted_app& app, const durable::shard_report& report) {
-  return codec::shard_group_name(app.definition().name, report.shard, app.shard_count());
-}
-
 /// A follower's report may be of any age, and does not show that the shard accepts calls.
 void require_leader(const durable::hosted_app& app, const durable::shard_report& shard,
                     std::string& problem) {
   if (shard.is_leading || !problem.empty()) return;
   problem =
-      "unknown: no leader of " + group_of_shard(app, shard) + std::string(codec::no_response_end);
+      "unknown: no leader of " + app.group_of(shard.shard) + std::string(codec::no_response_end);
 }
 
 nlohmann::ordered_json describe_shard(const durable::hosted_app& app,
@@ -88,7 +83,7 @@ nlohmann::ordered_json describe_shard(const durable::hosted_app& app,
   require_leader(app, report, report.problem);
   nlohmann::ordered_json out;
   out["shard"] = report.shard;
-  out["group"] = group_of_shard(app, report);
+  out["group"] = app.group_of(report.shard);
   out["node"] = nullptr;
   if (!report.node.is_none()) out["node"] = report.node.value();
   out["leads"] = report.is_leading;
@@ -115,6 +110,13 @@ nlohmann::ordered_json describe_app(const durable::hosted_app& app,
   const auto active = app.active_schema(0);
   out["types"] = nlohmann::ordered_json::array();
   for (const auto& type : active->actors) out["types"].push_back(type.first);
+  if (app.has_tenants()) {
+    out["tenant_count"] = app.tenant_count();
+    out["shard_count"] = 0;
+    out["shards"] = nlohmann::ordered_json::array();
+    return out;
+  }
+  if (!app.tenant_name().empty()) out["tenant"] = app.tenant_name();
   out["shard_count"] = app.shard_count();
   for (const auto& shard : shards) out["shards"].push_back(describe_shard(app, shard));
   return out;
@@ -194,6 +196,19 @@ struct app_listing {
   std::atomic<std::size_t> missing{1};
 };
 
+/// With the parameter `tenant`, that tenant in each app that has it.
+std::vector<app_ptr> apps_asked_for(const request& r, const std::vector<app_ptr>& all) {
+  parameters query;
+  const auto tenant = query.add_form(r.query) ? query.find(tenant_parameter) : std::nullopt;
+  if (!tenant) return all;
+  std::vector<app_ptr> found;
+  for (const auto& app : all) {
+    const auto first = app->tenants(*tenant, 1);
+    if (!first.empty() && first.front() == *tenant) found.push_back(app->tenant(*tenant));
+  }
+  return found;
+}
+
 }  // namespace
 
 durable::shard_report local_total_of(const durable::app_report& report) {
@@ -243,8 +258,9 @@ void list_app_versions(const exchange_ptr& call, const app_ptr& app) {
   });
 }
 
-void list_apps(const exchange_ptr& call, const std::vector<app_ptr>& apps) {
-  const auto listing = std::make_shared<app_listing>(apps);
+void list_apps(const exchange_ptr& call, const std::vector<app_ptr>& all) {
+  const auto listing = std::make_shared<app_listing>(apps_asked_for(call->request(), all));
+  const auto& apps = listing->apps;
   const auto add_part = [call, listing] {
     if (--listing->missing != 0) return;
     post_aside(call, [call, listing] { call->respond(listing->described()); });

@@ -17,6 +17,7 @@ durable::shard_turns total_turns_of(const durable::turns_report& report);
 /// The active version of a worker app, and who has activated which.
 void list_app_versions(const exchange_ptr& call, const app_ptr& app);
 
-void list_apps(const exchange_ptr& call, const std::vector<app_ptr>& apps);
+/// An app with tenants has their sums, unless the parameter `tenant` names one.
+void list_apps(const exchange_ptr& call, const std::vector<app_ptr>& all);
 
 }  // namespace troupe::http

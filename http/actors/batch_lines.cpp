@@ -19,13 +19,14 @@ struct line_member {
   bool is_string;
 };
 
-constexpr std::array<line_member, 12> line_members{{
+constexpr std::array<line_member, 13> line_members{{
     {"path", &call_line::path, true},
     {"message", &call_line::message, false},
     {"timeout_ms", &call_line::timeout_ms, false},
     {"lane", &call_line::lane, true},
     {"sequence", &call_line::sequence, false},
     {"positions", &call_line::positions, false},
+    {"tenant", &call_line::tenant, true},
     {"prefer", &call_line::prefer, true},
     {"idempotency_key", &call_line::idempotency_key, true},
     {"traceparent", &call_line::traceparent, true},

@@ -22,6 +22,7 @@ struct call_line {
   member idempotency_key;
   member traceparent;
   member lane;
+  member tenant;
   member watch;
   member cursor;
   // JSON text, which is not validated yet.

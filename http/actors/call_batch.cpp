@@ -485,7 +485,7 @@ or_refusal<std::optional<call_lane>> running_batch::read_lane(const call_line& l
   }
   const auto sequence = parse_number(*line.sequence, 1, std::numeric_limits<std::uint64_t>::max());
   if (!sequence) return malformed_part("sequence: is not a whole number from 1");
-  return std::optional(call_lane{*line.lane, *sequence, positions});
+  return std::optional(call_lane{*line.lane, *sequence, positions, line.tenant.value_or("")});
 }
 
 void running_batch::take_turn(const std::shared_ptr<work_queue>& queue) {

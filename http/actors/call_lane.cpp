@@ -71,4 +71,12 @@ response no_lane_response(std::string_view why) {
   return answer_of(no_lane_status, "no_lane", std::string(why) + "; use an idempotency key");
 }
 
+response tenant_lane_response(std::string_view tenant) {
+  return json_answer(no_lane_status,
+                     {{"code", "no_lane"},
+                      {"message", "a lane needs the member tenant, and that tenant's positions"},
+                      {"retriable", false},
+                      {"tenant", tenant}});
+}
+
 }  // namespace troupe::http

@@ -30,7 +30,12 @@ struct call_lane {
   std::string_view name;
   std::uint64_t sequence = 0;
   shard_positions positions;  ///< not null
+  std::string_view tenant{};  ///< whose positions those are
 
+  /// Each tenant counts its own positions, so those of another prove nothing.
+  [[nodiscard]] bool fits(std::string_view called) const {
+    return called.empty() || called == tenant;
+  }
   /// The stored lane is a hash that includes the user, so no account can name another's lane.
   /// The position is that of the actor's shard when the list was made, so it is the same in all
   /// attempts even if the shard count changes between them.
@@ -45,5 +50,7 @@ inline constexpr unsigned stale_position_status = 428;
 inline constexpr unsigned no_lane_status = 501;
 response stale_position_response(bool has_position);
 response no_lane_response(std::string_view why);
+/// A client that does not keep positions by tenant takes it for no_lane_response().
+response tenant_lane_response(std::string_view tenant);
 
 }  // namespace troupe::http

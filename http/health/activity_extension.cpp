@@ -47,11 +47,16 @@ struct call_totals {
   void add(const durable::app_report& app) {
     for (const auto& [name, runs] : app.counters.handlers) errors += runs.failed;
     for (const auto& [name, runs] : app.counters.effects) errors += runs.failed;
-    for (const auto& shard : app.shards) {
-      if (!shard.is_leading) continue;
-      const auto& status = shard.status;
-      backlog += status.messages.count + status.outgoing.count + status.effects.count;
-    }
+    // The sum of all tenants includes the replicas that other nodes lead.
+    for (const auto& busy : app.busy_tenants) add_backlog(busy.shard);
+    if (app.local_tenants != 0) return;
+    for (const auto& shard : app.shards) add_backlog(shard);
+  }
+
+  void add_backlog(const durable::shard_report& shard) {
+    if (!shard.is_leading) return;
+    const auto& status = shard.status;
+    backlog += status.messages.count + status.outgoing.count + status.effects.count;
   }
 
   [[nodiscard]] nlohmann::ordered_json described() const {
