@@ -22,6 +22,7 @@ struct actor_arguments {
   std::string cursor;
   std::string timer;
   std::string table;
+  std::string tenant;  ///< for a key that names none
   std::uint64_t limit = std::numeric_limits<std::uint64_t>::max();
   std::string prefix;
   std::vector<std::string> conditions;  ///< FIELD=VALUE

@@ -91,6 +91,7 @@ outcome show_actor(session& s, const actor_arguments& given) {
   };
   add("table", given.table);
   add("after", given.cursor);
+  add("tenant", given.tenant);
   add("limit", given.limit == actor_arguments{}.limit ? "" : std::to_string(given.limit));
   const auto actor = send_for_values(s, {"GET", target, {}, {}, true});
   if (!actor) return raft::unexpected<failure>(actor.error());
@@ -118,6 +119,7 @@ outcome operate_actor(session& s, const actor_arguments& given, const std::strin
                 "?type=" + http::percent_encode(given.type) +
                 "&key=" + http::percent_encode(given.key);
   if (!given.timer.empty()) target += "&timer=" + http::percent_encode(given.timer);
+  if (!given.tenant.empty()) target += "&tenant=" + http::percent_encode(given.tenant);
   const auto reply = send_for_json(s, {"POST", target, {}, {}, true});
   if (!reply) return raft::unexpected<failure>(reply.error());
   const auto name = given.type + '/' + given.key;
@@ -190,8 +192,12 @@ void add_actor_commands(CLI::App& app, command& selected) {
   add("pause", "reject an actor's commands, and keep other work in its inbox", pause_actor);
   add("resume", "end an actor's pause", resume_actor);
   add("purge", "discard the work in an actor's inbox", purge_actor);
-  add("delete", "delete an actor's state, tables, timers, inbox, events and dead letters",
-      delete_actor);
+  const auto [erase, erased] =
+      add("delete", "delete an actor's state, tables, timers, inbox, events and dead letters",
+          delete_actor);
+  constexpr const char* tenant_help = "for a troupe_limit in an app with a group for each tenant";
+  show->add_option("--tenant", shown->tenant, tenant_help);
+  erase->add_option("--tenant", erased->tenant, tenant_help);
   const auto [cancel, cancelled] = add("cancel-timer", "cancel a timer", cancel_actor_timer);
   cancel->add_option("timer", cancelled->timer, "name of the timer")->required();
 }

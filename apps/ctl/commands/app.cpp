@@ -17,6 +17,7 @@ using nlohmann::json;
 
 struct app_arguments {
   std::string app;
+  std::string tenant;
   std::string type;
   std::uint64_t id = 0;
   std::uint32_t limit = 100;
@@ -26,8 +27,14 @@ struct app_arguments {
   std::map<std::string, std::string> filter;  ///< by parameter; empty values were not given
 
   [[nodiscard]] std::string target(const std::string& rest) const {
-    return "/admin/v1/apps/" + http::percent_encode(app) + '/' + rest;
+    return with_tenant("/admin/v1/apps/" + http::percent_encode(app) + '/' + rest);
   }
+  [[nodiscard]] std::string with_tenant(const std::string& path) const {
+    if (tenant.empty()) return path;
+    return path + (path.contains('?') ? "&tenant=" : "?tenant=") + http::percent_encode(tenant);
+  }
+  /// For messages.
+  [[nodiscard]] std::string subject() const { return tenant.empty() ? app : app + ':' + tenant; }
 };
 
 std::string state_of_app(const json& app) {
@@ -64,8 +71,13 @@ std::string warnings_of_app(const json& app) {
   return text;
 }
 
-outcome list_apps(session& s, const app_arguments& /*given*/) {
-  const auto all = send_for_json(s, {"GET", "/admin/v1/apps", {}, {}});
+std::string tenants_of_app(const json& app) {
+  if (app.contains("tenant")) return "; tenant: " + cell(app.at("tenant"));
+  return app.contains("tenant_count") ? "; tenants: " + cell(app.at("tenant_count")) : "";
+}
+
+outcome list_apps(session& s, const app_arguments& given) {
+  const auto all = send_for_json(s, {"GET", given.with_tenant("/admin/v1/apps"), {}, {}});
   if (!all) return raft::unexpected<failure>(all.error());
   if (s.output == output_format::json) return report(s, *all, {});
   table lines(
@@ -73,7 +85,8 @@ outcome list_apps(session& s, const app_arguments& /*given*/) {
   for (const auto& app : all->at("apps")) {
     lines.add({cell(app.at("name")), cell(app.at("version")), cell(app.at("actors")),
                cell(app.at("timers")), cell(app.at("messages")), cell(app.at("effects")),
-               cell(app.at("dead_letters")), state_of_app(app) + warnings_of_app(app)});
+               cell(app.at("dead_letters")),
+               state_of_app(app) + tenants_of_app(app) + warnings_of_app(app)});
   }
   lines.print(std::cout);
   return {};
@@ -253,10 +266,12 @@ outcome list_effects(session& s, const app_arguments& given) {
 
 /// Keeps "resumed" or an empty list of actors from suggesting that all work runs. The report may
 /// still have the pause that has just `ended`: that of a type, or "" for the app's.
-void warn_of_pauses(session& s, const std::string& name, const std::optional<std::string>& ended) {
+void warn_of_pauses(session& s, const app_arguments& given,
+                    const std::optional<std::string>& ended) {
   if (s.output == output_format::json) return;
-  const auto all = send_for_json(s, {"GET", "/admin/v1/apps", {}, {}});
+  const auto all = send_for_json(s, {"GET", given.with_tenant("/admin/v1/apps"), {}, {}});
   if (!all) return;
+  const auto name = given.tenant.empty() ? given.app : given.app + " --tenant " + given.tenant;
   const auto warn = [&](const std::string& type) {
     if (type == ended) return;
     print_warning(type.empty() ? "the whole app is paused until: troupectl app resume " + name
@@ -264,7 +279,7 @@ void warn_of_pauses(session& s, const std::string& name, const std::optional<std
                                      ' ' + type);
   };
   for (const auto& app : all->at("apps")) {
-    if (app.at("name") != name) continue;
+    if (app.at("name") != given.app) continue;
     for (const auto& pause : app.value("paused_types", json())) {
       warn(pause.at("type").is_null() ? "" : cell(pause.at("type")));
     }
@@ -288,7 +303,7 @@ outcome list_paused(session& s, const app_arguments& given) {
   }
   lines.print(std::cout);
   if (is_full) std::cout << "more may be paused; see --limit\n";
-  warn_of_pauses(s, given.app, std::nullopt);
+  warn_of_pauses(s, given, std::nullopt);
   return {};
 }
 
@@ -352,35 +367,41 @@ outcome cancel_pending_effect(session& s, const app_arguments& given) {
 
 outcome operate_type(session& s, const app_arguments& given, const std::string& verb) {
   return operate_app(s, given.target(verb + "?type=" + http::percent_encode(given.type)),
-                     verb + "d type " + given.type + " of " + given.app);
+                     verb + "d type " + given.type + " of " + given.subject());
 }
 
 outcome pause_app(session& s, const app_arguments& given) {
   if (!given.type.empty()) return operate_type(s, given, "pause");
-  return operate_app(s, given.target("pause"), "paused " + given.app);
+  return operate_app(s, given.target("pause"), "paused " + given.subject());
 }
 
 outcome resume_whole_app(session& s, const app_arguments& given) {
   const auto status = send_for_json(s, {"POST", given.target("resume"), {}, {}, true});
   if (!status) return raft::unexpected<failure>(status.error());
   return report(s, *status,
-                status->value("count", 0) > 0
-                    ? "resumed " + given.app
-                    : "the actors that the shards of " + given.app + " paused will try again");
+                status->value("count", 0) > 0 ? "resumed " + given.subject()
+                                              : "the actors that the shards of " + given.subject() +
+                                                    " paused will try again");
 }
 
 outcome resume_app(session& s, const app_arguments& given) {
   auto done = given.type.empty() ? resume_whole_app(s, given) : operate_type(s, given, "resume");
-  if (done) warn_of_pauses(s, given.app, given.type);
+  if (done) warn_of_pauses(s, given, given.type);
   return done;
 }
 
 outcome start_app(session& s, const app_arguments& given) {
-  return operate_app(s, given.target("start"), "started " + given.app);
+  return operate_app(s, given.target("start"), "started " + given.subject());
 }
 
 outcome reset_app_time(session& s, const app_arguments& given) {
-  return operate_app(s, given.target("reset-time"), "reset the time of " + given.app);
+  return operate_app(s, given.target("reset-time"), "reset the time of " + given.subject());
+}
+
+void add_tenant_option(CLI::App& to, app_arguments& given) {
+  // An unset shell variable must not select all tenants.
+  to.add_option("--tenant", given.tenant, "only this tenant, in an app with a group for each")
+      ->check([](const std::string& name) { return std::string(name.empty() ? "is empty" : ""); });
 }
 
 }  // namespace
@@ -391,10 +412,15 @@ void add_app_commands(CLI::App& app, command& selected) {
   const auto add = [&](const char* name, const char* help, decltype(&start_app) run) {
     const auto [added, given] = add_command(*parent, name, help, selected, run);
     added->add_option("app", given->app, "name of the app")->required();
+    const bool is_of_whole_app = run == show_workers || run == list_versions ||
+                                 run == activate_version || run == print_openapi;
+    if (!is_of_whole_app) add_tenant_option(*added, *given);
     return std::pair{added, given};
   };
 
-  add_command(*parent, "list", "list apps with their queues", selected, list_apps);
+  const auto [list, wanted] =
+      add_command(*parent, "list", "list apps with their queues", selected, list_apps);
+  add_tenant_option(*list, *wanted);
   add("workers", "show an app's workers, backlog and running turns", show_workers);
   add("versions", "show who has activated which version of a worker app", list_versions);
   const auto [activate, activated] =

@@ -213,6 +213,11 @@ void print_run(const json& run) {
   lines.print(std::cout);
 }
 
+/// For an inspected actor: the parameter that names its tenant, after `mark`, or else nothing.
+std::string tenant_query(char mark, const json& actor) {
+  return actor.contains("tenant") ? mark + ("tenant=" + cell(actor.at("tenant"))) : "";
+}
+
 /// The attempts of a C++ run's effects are not in its journal: only its shard's leader knows them,
 /// and only administrators may ask. So a failure here just leaves them out.
 void add_effect_attempts(session& s, const actor_arguments& given, json& steps) {
@@ -235,7 +240,7 @@ void add_effect_attempts(session& s, const actor_arguments& given, json& steps) 
     });
     if (step == pending.end()) continue;
     const auto target = "/admin/v1/apps/" + http::percent_encode(given.app) +
-                        "/effects?limit=1&from=" + cell(item.at("id"));
+                        "/effects?limit=1&from=" + cell(item.at("id")) + tenant_query('&', *actor);
     const auto page = send_for_values(s, {"GET", target, {}, {}, true});
     if (!page) return;
     for (const auto& effect : page->at("items")) {
@@ -253,7 +258,8 @@ void add_effect_attempts(session& s, const actor_arguments& given, json& steps) 
 json pause_of_run(session& s, const actor_arguments& given) {
   const auto actor = send_for_values(s, {"GET", given.target(), {}, {}, true});
   if (actor && !actor->value("pause", json()).is_null()) return actor->at("pause");
-  const auto all = send_for_json(s, {"GET", "/admin/v1/apps", {}, {}});
+  const auto target = "/admin/v1/apps" + (actor ? tenant_query('?', *actor) : "");
+  const auto all = send_for_json(s, {"GET", target, {}, {}});
   if (!all) return {};
   for (const auto& app : all->at("apps")) {
     if (app.at("name") != given.app) continue;

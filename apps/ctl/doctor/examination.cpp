@@ -251,6 +251,7 @@ health::app_report app_in(const json& app, const std::function<json(const char*)
     if (out.problem.ends_with(codec::no_response_end)) out.problem.clear();
     return out;
   }
+  if (app.contains("tenant_count")) return out;  // each tenant has its own lists
   // The lists are for the whole app, and the rules take the worst of its shards.
   auto& first = out.shards.begin()->second;
   for (const auto& effect : number_in(app, "effects") == 0 ? json() : first_of("effects")) {

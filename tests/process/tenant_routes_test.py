@@ -1,0 +1,210 @@
+"""An app with a group for each tenant, through HTTP, troupectl and the peer port."""
+
+import contextlib
+import json
+import unittest
+import urllib.parse
+from typing import Any
+
+import native_link
+from actor_routes_test import AUTH, request
+from cluster import Cluster
+from ctl import ctl
+from http_client import Answer
+from programs import program
+from waiting import wait_until
+
+LOG = "/actors/v1/log"
+ADMIN = "/admin/v1/apps/log"
+
+
+def path_of(key: str, name: str = "", actor: str = "partition") -> str:
+    return f"{LOG}/{actor}/{urllib.parse.quote(key, safe='')}/{name}".rstrip("/")
+
+
+class TenantCase(unittest.TestCase):
+    token = ""
+
+    def start(self, size: int = 1, *flags: str) -> None:
+        self.cluster = self.enterContext(Cluster(size, flags))
+        for node in self.cluster.nodes:
+            node.program = program("tenant_app")
+        self.cluster.start()
+        if flags:
+            self.ctl("user", "first-admin", stdin=b"secret\n")
+            self.token = self.ctl("login", "nacos", stdin=b"secret\n")
+        for tenant in ("acme", "acme2"):
+            self.ctl("group", "create", f"log:{tenant}")
+            self.await_tenant(tenant)
+
+    def await_tenant(self, tenant: str) -> None:
+        wait_until(lambda: self.send("POST", path_of(tenant, "length")).status == 200, tenant)
+
+    def ctl(self, *arguments: str, code: int = 0, stdin: bytes = b"") -> str:
+        signed = ["--token", self.token] if self.token else []
+        done = ctl(self.cluster.endpoints(), *signed, *arguments, stdin=stdin)
+        self.assertEqual(done.returncode, code, done.stderr)
+        return str((done.stderr if code else done.stdout).decode().strip())
+
+    def send(self, method: str, target: str, body: object = None, token: str = "",
+             **headers: str) -> Answer:
+        if token := token or self.token:
+            headers["Authorization"] = "Bearer " + token
+        answer: Answer = request(self.cluster.nodes[-1], method, target,
+                                 None if body is None else json.dumps(body), headers)
+        return answer
+
+    def get(self, target: str) -> Any:
+        answer = self.send("GET", target)
+        self.assertEqual(answer.status, 200, answer.body)
+        return answer.json()
+
+    def call(self, key: str, name: str, **message: str) -> Any:
+        answer = self.send("POST", path_of(key, name), message)
+        self.assertEqual(answer.status, 200, answer.body)
+        return answer.json()
+
+
+class RoutesTest(TenantCase):
+    def test_the_key_or_prefix_selects_the_tenant_and_never_creates_it(self) -> None:
+        self.start(3)
+        for key in ("acme", "acme/a", "acme/b", "acme2/a"):
+            self.assertEqual(self.call(key, "append", text=key), 1)
+        once = {"Idempotency-Key": "k"}
+        self.assertEqual([self.send("POST", path_of("acme/a", "append"), {}, **once).json()
+                          for _ in range(2)], [2, 2])
+        self.assertEqual(self.get(f"{LOG}/partition?prefix=acme/")["keys"], ["acme/a", "acme/b"])
+        self.assertEqual(self.ctl("actor", "list", "log", "partition", "--prefix", "acme").split(),
+                         ["acme", "acme/a", "acme/b"])
+        self.assertIn("prefix", self.ctl("actor", "list", "log", "partition", code=1))
+        events = self.get(path_of("acme2/a", "events") + "?cursor=0-0-0")["events"]
+        self.assertEqual([each["value"]["text"] for each in events], ["acme2/a"])
+        shown = self.get(path_of("acme/a"))
+        self.assertEqual((shown["tenant"], shown["state"]), ("acme", {"count": 2}))
+        self.ctl("actor", "delete", "log", "partition", "acme/a")
+        self.assertEqual([self.call(key, "length") for key in ("acme/a", "acme2/a")], [0, 1])
+
+        for method, target in (("POST", path_of("zeta/a", "append")), ("GET", path_of("zeta/a")),
+                               ("GET", path_of("zeta/a", "events")),
+                               ("GET", f"{LOG}/partition?prefix=zeta/"),
+                               ("GET", f"{ADMIN}/effects?tenant=zeta")):
+            answer = self.send(method, target)
+            self.assertEqual((answer.status, answer.json()["code"]), (404, "unknown_group"), target)
+        self.assertEqual(self.ctl("group", "list", "log").split(), ["log:acme", "log:acme2"])
+        self.assertIn("each tenant", self.ctl("app", "reshard", "log", "2", code=1))
+        self.assertEqual(self.send("DELETE", f"{ADMIN}?tenant=acme").status, 400)
+        [prefix, *_] = self.get(f"{LOG}/openapi.json")["paths"][f"{LOG}/partition"]["get"][
+            "parameters"]
+        self.assertEqual((prefix["name"], prefix["required"]), ("prefix", True))
+        metrics = self.send("GET", "/metrics").body.decode()
+        self.assertIn('troupe_app_local_shards{app="log"} 2', metrics)
+        self.assertNotIn("acme", metrics)
+
+    def test_a_lane_runs_a_call_once_with_its_tenants_position(self) -> None:
+        self.start()
+        line = {"path": path_of("acme/a", "append"), "lane": "l", "sequence": 1, "positions": []}
+
+        def send(**members: object) -> Any:
+            return self.send("POST", "/actors/v1", line | members).json()
+
+        self.assertEqual(send()["body"]["tenant"], "acme")
+        stale = send(tenant="acme")
+        self.assertEqual(stale["status"], 428)
+        self.assertEqual([send(tenant="acme", positions=stale["position"][2:])["body"]
+                          for _ in range(2)], [1, 1])
+
+    def test_an_operator_sees_the_sums_and_works_on_one_tenant(self) -> None:
+        self.start()
+        for key in ("acme/a", "acme2/a"):
+            self.call(key, "spoil")
+        self.call("acme/a", "archive")
+
+        def status(query: str = "") -> Any:
+            [log] = [app for app in self.get("/admin/v1/apps" + query)["apps"]
+                     if app["name"] == "log"]
+            return log
+
+        wait_until(lambda: status()["dead_letters"] == 2, "both dead letters")
+        self.assertEqual((status()["tenant_count"], status("?tenant=acme")["dead_letters"]), (2, 1))
+        self.assertIn("tenants: 2", self.ctl("app", "list"))
+        self.assertIn("--tenant", self.ctl("app", "dead-letters", "log", code=1))
+        self.assertIn("--tenant", self.ctl("app", "drop", "log", "--all", code=1))
+        self.assertIn("no tenants", self.ctl("app", "pause", "plain", "--tenant", "a", code=1))
+        self.assertIn("acme/a", self.ctl("app", "dead-letters", "log", "--tenant", "acme"))
+        self.ctl("app", "drop", "log", "--all", "--tenant", "acme")
+        self.assertEqual([len(self.get(f"{ADMIN}/dead-letters?tenant={tenant}")["items"])
+                          for tenant in ("acme", "acme2")], [0, 1])
+        effects = f"{ADMIN}/effects?tenant=acme"
+        wait_until(lambda: self.get(effects)["items"][0]["last_error"], "a failed attempt")
+        self.ctl("app", "cancel-effect", "log", str(self.get(effects)["items"][0]["id"]),
+                 "--tenant", "acme")
+        self.assertEqual(self.get(effects)["items"], [])
+
+        def accepting() -> list[bool]:
+            return [self.send("POST", path_of(tenant, "append")).status == 200
+                    for tenant in ("acme", "acme2")]
+
+        self.ctl("app", "pause", "log", "--tenant", "acme")
+        self.assertEqual(accepting(), [False, True])
+        self.ctl("app", "pause", "log")
+        self.assertEqual(accepting(), [False, False])
+        self.ctl("app", "resume", "log")
+        self.assertEqual(accepting(), [True, True])
+
+    def test_workflows_run_and_are_operated_within_a_tenant(self) -> None:
+        self.start()
+        for key in ("acme/a", "acme/b", "acme2/a"):
+            self.ctl("workflow", "start", "log", "review", key, '{"text":"fine"}')
+        self.ctl("workflow", "signal", "log", "review", "acme/a", "approve")
+        done = self.send("POST", path_of("acme/a", "status", "review"), Prefer="wait=30")
+        self.assertEqual(done.json()["result"], "fine")
+        self.assertIn("prefix", self.ctl("workflow", "terminate", "log", "--all", code=1))
+        self.assertIn("terminated: 1", self.ctl("workflow", "terminate", "log", "--prefix", "acme/",
+                                                "--phase", "running"))
+        self.assertIn("running", self.ctl("workflow", "show", "log", "review", "acme2/a"))
+        exported = self.ctl("workflow", "export", "log", "--prefix", "acme2/")
+        self.assertEqual(json.loads(exported)["key"], "acme2/a")
+
+
+class PermissionsTest(TenantCase):
+    def user(self, name: str, *permissions: tuple[str, str]) -> str:
+        self.ctl("user", "add", name, stdin=b"secret\n")
+        self.ctl("role", "grant", name, name)
+        for resource, action in permissions:
+            self.ctl("permission", "grant", name, resource, action)
+        return self.ctl("login", name, stdin=b"secret\n")
+
+    def status(self, token: str, key: str) -> int:
+        return int(self.send("POST", path_of(key, "append"), {}, token).status)
+
+    def test_a_permission_reaches_one_tenant_and_ends_with_it(self) -> None:
+        self.start(1, *AUTH)
+        exact = self.ctl("group", "id", "log:acme").removeprefix("log:")
+        own = self.user("own", (f"@actor:log:*/{exact}/*", "rw"))
+        other = self.user("other", ("@actor:log:partition/acme2/*", "rw"))
+        self.assertEqual([self.status(own, key) for key in
+                          ("acme/a", "acme2/a", "acme2/acme/a", "zeta/a")], [200, 403, 403, 403])
+        self.assertEqual([self.send("GET", f"{LOG}/partition?prefix={prefix}", None, own).status
+                          for prefix in ("acme/", "acme2/", "")], [200, 403, 403])
+        self.assertEqual(self.send("DELETE", "/admin/v1/groups/log:acme", None, own).status, 403)
+
+        sign_up = self.user("sign-up", *(("@group:log:*", action)
+                                         for action in ("w", "command", "query")))
+        self.assertEqual(self.status(sign_up, "acme/a"), 403)
+        self.assertEqual(self.send("POST", "/admin/v1/groups/log:acme/command", {}, sign_up).status,
+                         404)
+        with contextlib.closing(native_link.NativeLink(self.cluster.nodes[0],
+                                                       secret=sign_up)) as link:
+            for kind in (native_link.PROPOSE, native_link.QUERY):
+                self.assertEqual(link.ask(kind, "log:acme", b"raw").code, native_link.REFUSED)
+
+        for method in ("DELETE", "PUT"):
+            self.assertEqual(self.send(method, "/admin/v1/groups/log:acme", None, sign_up).status,
+                             200)
+        self.await_tenant("acme")
+        self.assertEqual([self.status(own, "acme/a"), self.status(other, "acme2/a")], [403, 200])
+        self.ctl("permission", "grant", "own", f"@actor:log:*/{exact}/*", "rw", code=1)
+
+
+if __name__ == "__main__":
+    unittest.main()
