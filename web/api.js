@@ -19,6 +19,7 @@ import { listedTimes, schemaTimes } from "./times.js";
  * AbortSignal}} Options
  */
 /** @typedef {{app: string, type: string, key: string}} Actor */
+/** @typedef {{name: string, tenant?: string}} Scope an app, or one of its tenants */
 /** @typedef {import("./times.js").Times} Times */
 /**
  * @typedef {{name: string, isQuery: boolean, message: any, times: {message: Times, result: Times}}}
@@ -343,6 +344,14 @@ export const cluster = {
 };
 
 export const kinds = {
+  /**
+   * @param {string} kind
+   * @param {string | null} after the `next` of the previous page
+   * @param {number} limit
+   * @returns {Promise<{groups: string[], next: string | null}>}
+   */
+  list: (kind, after, limit) =>
+    json("GET", `/admin/v1/kinds/${encodeURIComponent(kind)}/groups`, { after, limit }),
   /** @param {string} name KIND:KEY */
   create: (name) => json("PUT", groupPath(name), {}, { headers: { "If-None-Match": "*" } }),
   /**
@@ -514,12 +523,23 @@ const indexesOf = (parameters) =>
 /** @param {any} body a request or response in an OpenAPI document */
 const schemaOf = (body) => body.content["application/json"].schema;
 
+/**
+ * @param {Scope} scope
+ * @param {string} route
+ * @param {Parameters} [parameters]
+ */
+const operate = ({ name, tenant }, route, parameters) =>
+  json("POST", `${appPath(name)}/${route}`, { ...parameters, tenant }, { body: "" });
+
 export const apps = {
   /** @returns {Promise<string[]>} */
   names: async () => (await json("GET", actorsPath())).apps,
-  /** @returns {Promise<any[]>} without their clocks, which would make every response differ */
-  list: async () =>
-    (await json("GET", "/admin/v1/apps")).apps.map((/** @type {any} */ app) => ({
+  /**
+   * @param {string} [tenant] selects that tenant of each app that has it
+   * @returns {Promise<any[]>} without their clocks, which would make every response differ
+   */
+  list: async (tenant) =>
+    (await json("GET", "/admin/v1/apps", { tenant })).apps.map((/** @type {any} */ app) => ({
       ...app,
       time_ms: undefined,
       shards: undefined,
@@ -569,57 +589,58 @@ export const apps = {
     return { types, structs: components.schemas };
   },
   /**
-   * @param {string} app
+   * @param {Scope} scope
    * @param {string} from an ID
    * @param {number} limit
    */
-  deadLetters: (app, from, limit) =>
-    exactJson("GET", `${appPath(app)}/dead-letters`, { from, limit }),
+  deadLetters: ({ name, tenant }, from, limit) =>
+    exactJson("GET", `${appPath(name)}/dead-letters`, { from, limit, tenant }),
   /**
-   * @param {string} app
+   * @param {Scope} scope
    * @param {"retry" | "drop"} how
    * @param {string} id of a dead letter
    */
-  resolve: (app, how, id) => json("POST", `${appPath(app)}/${how}`, { id }, { body: "" }),
+  resolve: (scope, how, id) => operate(scope, how, { id }),
   /**
-   * @param {string} app
+   * @param {Scope} scope
    * @param {"retry" | "drop"} how
    * @param {Record<string, string>} selection a filter, or `all`
    * @returns {Promise<{count: number, skipped: number}>}
    */
-  resolveAll: (app, how, selection) =>
-    json("POST", `${appPath(app)}/${how}`, selection, { body: "" }),
+  resolveAll: (scope, how, selection) => operate(scope, how, selection),
   /**
-   * @param {string} app
+   * @param {Scope} scope
    * @param {string} from an ID
    * @param {number} limit
    */
-  effects: (app, from, limit) => exactJson("GET", `${appPath(app)}/effects`, { from, limit }),
+  effects: ({ name, tenant }, from, limit) =>
+    exactJson("GET", `${appPath(name)}/effects`, { from, limit, tenant }),
   /**
-   * @param {string} app
+   * @param {Scope} scope
    * @param {string} id
    */
-  cancelEffect: (app, id) => json("POST", `${appPath(app)}/cancel-effect`, { id }, { body: "" }),
+  cancelEffect: (scope, id) => operate(scope, "cancel-effect", { id }),
   /**
-   * @param {string} app
+   * @param {Scope} scope
    * @param {number} limit for each reason
    * @returns {Promise<any[]>}
    */
-  paused: async (app, limit) => (await json("GET", `${appPath(app)}/paused`, { limit })).items,
-  /** @param {string} app */
-  pause: (app) => json("POST", `${appPath(app)}/pause`, {}, { body: "" }),
+  paused: async ({ name, tenant }, limit) =>
+    (await json("GET", `${appPath(name)}/paused`, { limit, tenant })).items,
+  /** @param {Scope} scope */
+  pause: (scope) => operate(scope, "pause"),
   /**
-   * @param {string} app
+   * @param {Scope} scope
    * @param {string | null} [type] without it, the app and the actors that its shards have paused
    */
-  resume: (app, type) => json("POST", `${appPath(app)}/resume`, { type }, { body: "" }),
+  resume: (scope, type) => operate(scope, "resume", { type }),
   /**
    * @param {string} app
    * @param {AbortSignal} signal
    */
   resharding: (app, signal) => json("GET", `${appPath(app)}/resharding`, {}, { signal }),
-  /** @param {string} app */
-  start: (app) => json("POST", `${appPath(app)}/start`, {}, { body: "" }),
+  /** @param {Scope} scope */
+  start: (scope) => operate(scope, "start"),
 };
 
 export const actors = {

@@ -62,7 +62,7 @@ const inspectionOf = (actor, inspected, times, refresh) => [
     [t("kind"), t("actor"), t("value"), t("work.time")],
     (inspected?.pending ?? []).map((/** @type {any} */ item) => ({
       cells: [
-        [workName(item), cancelButton(actor, item, refresh)],
+        [workName(item), cancelButton(actor, inspected.tenant, item, refresh)],
         actorLink(actor.app, item.actor),
         [
           valueCell(item.error ?? item.value),

@@ -25,6 +25,7 @@ const SEARCHED_MAX = 200;
 const SEARCH_REUSED_MS = 30000;
 const COLUMNS_MAX = 6;
 const TEXT_MAX = 2000;
+const SHOWN_STATUSES = new Set([400, 404, 422]);
 
 /** @param {any} value */
 const textOf = (value) => (typeof value === "string" ? value : formatExact(value));
@@ -62,6 +63,8 @@ export function actorList(app, { query }, filters) {
   const conditions = h("span", { class: "conditions" });
   const results = h("div", { class: "actors" });
   const typedKey = () => query.get("key") ?? "";
+  const tenant = query.get("tenant") ?? "";
+  const prefix = () => (tenant.startsWith(typedKey()) ? tenant : typedKey());
   const indexes = () => described.get(types.value)?.indexes ?? [];
   /** @param {string} type */
   const isWorkflow = (type) => Boolean(described.get(type)?.isWorkflow);
@@ -69,7 +72,7 @@ export function actorList(app, { query }, filters) {
   const pageOf = (type) => (isWorkflow(type) ? "run" : "actor");
   /** A run's state includes its whole journal. */
   const hasFields = () =>
-    !isWorkflow(types.value) && session.mayListStates(app, types.value, typedKey());
+    !isWorkflow(types.value) && session.mayListStates(app, types.value, prefix());
   /** @param {import("../api.js").Index} index */
   const parameterOf = ({ field }) => `${types.value}.${field}`;
 
@@ -122,12 +125,12 @@ export function actorList(app, { query }, filters) {
   const listPage = (type, where, isSearch) => {
     /** @param {boolean} states */
     const read = (states) =>
-      actors.list(app, type, typedKey(), query.get("from"), isSearch ? SEARCHED_MAX : PAGE_SIZE, {
+      actors.list(app, type, prefix(), query.get("from"), isSearch ? SEARCHED_MAX : PAGE_SIZE, {
         ...where,
         states: states || undefined,
       });
     if (!isSearch) return read(hasFields());
-    const request = JSON.stringify([type, typedKey(), query.get("from"), where]);
+    const request = JSON.stringify([type, prefix(), query.get("from"), where]);
     if (lastSearch?.request !== request || performance.now() > lastSearch.until) {
       lastSearch = { request, until: performance.now() + SEARCH_REUSED_MS, page: read(true) };
       lastSearch.page.catch(() => (lastSearch = null));
@@ -222,12 +225,12 @@ export function actorList(app, { query }, filters) {
     async load() {
       const type = types.value;
       if (!type) return { type, rows: [], next: null, isFiltered: false };
-      if (!session.mayList(app, type, typedKey())) return null;
+      if (!session.mayList(app, type, prefix())) return null;
       try {
         return await search(type);
       } catch (failure) {
-        // Such as a word for a numeric field. The rest of the page stays.
-        if (!(failure instanceof Rejection) || ![400, 422].includes(failure.status)) throw failure;
+        // Such as a word for a numeric field, or an unknown tenant. The rest of the page stays.
+        if (!(failure instanceof Rejection) || !SHOWN_STATUSES.has(failure.status)) throw failure;
         return { rejected: failure.message };
       }
     },

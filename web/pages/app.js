@@ -9,8 +9,9 @@ import { button, card, date, h, long, notice, number, place, replace, table } fr
 import { session } from "../session.js";
 import { actorList } from "./actor_list.js";
 import { appPauses, bulkButtons, effectsTable, pausedSection } from "./app_operations.js";
+import { tenantList } from "./app_tenants.js";
 import { workerCards, workersSection } from "./app_workers.js";
-import { actorLink, pausedCount, workName } from "./apps.js";
+import { actorLink, pausedCount, scopeName, workName } from "./apps.js";
 import { filtersOf } from "./filters.js";
 import { listApps, reshardingNotice } from "./resharding.js";
 import { runCounter, workflowsTable } from "./runs.js";
@@ -47,8 +48,11 @@ const statusOf = (app, hasWorkflows, refresh) => [
       button(
         t("app.start"),
         () =>
-          confirm(t("app.startTitle", { app: app.name }), t("app.startWhy"), t("app.start"), () =>
-            apps.start(app.name),
+          confirm(
+            t("app.startTitle", { app: scopeName(app) }),
+            t("app.startWhy"),
+            t("app.start"),
+            () => apps.start(app),
           ).then(refresh),
         { quiet: false },
       ),
@@ -57,6 +61,7 @@ const statusOf = (app, hasWorkflows, refresh) => [
   h(
     "div",
     { class: "cards" },
+    "tenant_count" in app && card(t("tenants"), number(app.tenant_count)),
     card(t("apps"), number(app.actors)),
     card(t("timers"), number(app.timers)),
     card(t("messages"), number(app.messages)),
@@ -74,7 +79,7 @@ const statusOf = (app, hasWorkflows, refresh) => [
 ];
 
 /**
- * @param {string} app
+ * @param {import("../api.js").Scope} app
  * @param {any} letter
  * @param {() => void} refresh
  */
@@ -96,7 +101,7 @@ function letterRow(app, letter, refresh) {
     cells: [
       id,
       workName(letter),
-      actorLink(app, letter.actor),
+      actorLink(app.name, letter.actor),
       valueCell(letter.value),
       [
         long(letter.reason.message),
@@ -123,7 +128,10 @@ export function appPage([name = ""], context) {
   const { query, refresh } = context;
   const { isAdministrator } = session;
   const filters = filtersOf(context);
+  const tenant = query.get("tenant") || undefined;
+  const scope = { name, tenant };
   const list = actorList(name, context, filters);
+  const tenants = tenantList(name, context, filters);
   const belowList = h("section", { class: "operations" });
   /** @type {Awaited<ReturnType<typeof apps.describe>> | undefined} */
   let described;
@@ -135,7 +143,9 @@ export function appPage([name = ""], context) {
   const countRuns = (types) =>
     Promise.all(
       types.map((type) =>
-        session.mayList(name, type, "") ? counter.count(type, {}).catch(() => null) : null,
+        session.mayList(name, type, tenant ?? "")
+          ? counter.count(type, { prefix: tenant }).catch(() => null)
+          : null,
       ),
     );
 
@@ -148,9 +158,10 @@ export function appPage([name = ""], context) {
       const [found, counts] = await Promise.all([list.load(), countRuns(workflows)]);
       return { workflows, found, counts };
     }
-    const [all, activity] = await Promise.all([listApps(), loadActivity()]);
+    const [all, activity] = await Promise.all([listApps(tenant), loadActivity()]);
     const app = all.find((each) => each.name === name);
     if (!app) return { isUnknown: true };
+    if ("tenant_count" in app) return { app, workflows: [], tenants: await tenants.load() };
     const mayNotRespond = app.problem || app.resharding;
     if (!mayNotRespond && described?.types.size !== app.types.length) {
       described = await apps.describe(name);
@@ -161,9 +172,9 @@ export function appPage([name = ""], context) {
     const [found, counts, letters, effects, paused] = await Promise.all([
       list.load(),
       countRuns(workflows),
-      apps.deadLetters(name, query.get("letters") || "0", PAGE_SIZE),
-      app.effects > 0 && apps.effects(name, query.get("effects") || "0", PAGE_SIZE),
-      pausedCount(app) > 0 && apps.paused(name, PAGE_SIZE),
+      apps.deadLetters(scope, query.get("letters") || "0", PAGE_SIZE),
+      app.effects > 0 && apps.effects(scope, query.get("effects") || "0", PAGE_SIZE),
+      pausedCount(app) > 0 && apps.paused(scope, PAGE_SIZE),
     ]);
     return { app, workflows, found, counts, letters, effects, paused, missing: activity?.missing };
   };
@@ -174,11 +185,11 @@ export function appPage([name = ""], context) {
       ? h("p", { class: "dim" }, t("deadLetters.none"))
       : [
           h("h2", place("deadLetters"), t("deadLetters")),
-          bulkButtons(name, refresh),
+          bulkButtons(scope, refresh),
           table(
             t("deadLetters"),
             ["#ID", t("kind"), t("actor"), t("value"), t("letter.reason"), t("actions")],
-            items.map((letter) => letterRow(name, letter, refresh)),
+            items.map((letter) => letterRow(scope, letter, refresh)),
             "",
           ),
         ],
@@ -187,8 +198,11 @@ export function appPage([name = ""], context) {
 
   /** @param {any} data */
   const sections = ({ app, workflows, counts, letters, effects, paused }) => [
-    workflows.length > 0 && [h("h2", {}, t("workflows")), workflowsTable(name, workflows, counts)],
-    app && [
+    workflows.length > 0 && [
+      h("h2", {}, t("workflows")),
+      workflowsTable(name, workflows, counts, tenant),
+    ],
+    app && !tenant && [
       h("h2", {}, t("start.activity")),
       graphCards(Object.values(activityGraphs(name))),
       missingNodesNote(),
@@ -197,30 +211,42 @@ export function appPage([name = ""], context) {
     paused && pausedSection(app, paused, refresh),
     effects && [
       h("h2", place("effects"), t("effects")),
-      effectsTable(name, effects.items, refresh),
+      effectsTable(scope, effects.items, refresh),
       filters.pageLinks("effects", effects.next, "effects"),
     ],
     app?.workers && workersSection(app, list.pageOf),
   ];
 
+  /** @param {any} data */
+  const hasRuns = ({ app, workflows }) =>
+    workflows.length > 0 || ("tenant_count" in app && app.workflow_runs.length > 0);
+
   return {
-    title: name,
+    title: scopeName(scope),
     app: name,
     frame: (region) => [
       timesSwitch(),
-      h("p", { class: "crumbs" }, h("a", { href: linkTo("apps") }, t("apps"))),
-      h("h1", {}, name),
+      h(
+        "p",
+        { class: "crumbs" },
+        h("a", { href: linkTo("apps") }, t("apps")),
+        tenant && [" / ", h("a", { href: linkTo("app", [name]) }, name)],
+      ),
+      h("h1", {}, scopeName(scope)),
       region,
+      tenants.element,
       list.element,
       belowList,
     ],
-    concerns: (finding) => finding.app === name || finding.group?.split(":")[0] === name,
+    concerns: ({ app, group }) =>
+      tenant ? group === scopeName(scope) : app === name || group?.split(":")[0] === name,
     load,
     show: (data) => {
       list.show(data.found);
+      tenants.show(data.tenants);
       replace(belowList, !data.isUnknown && sections(data));
-      if (data.isUnknown) return notice(t("app.unknown"), true);
-      return data.app && statusOf(data.app, data.workflows.length > 0, refresh);
+      if (data.isUnknown) return notice(t(tenant ? "tenant.unknown" : "app.unknown"), true);
+      return data.app && statusOf(data.app, hasRuns(data), refresh);
     },
   };
 }

@@ -3,9 +3,10 @@ import { actors, apps } from "../api.js";
 import { ask, confirm, field } from "../dialog.js";
 import { t } from "../language.js";
 import { button, bytes, date, h, long, notice, number, place, table, tag } from "../page.js";
-import { actorLink, isPaused } from "./apps.js";
+import { actorLink, isPaused, scopeName } from "./apps.js";
 
 /** @typedef {{app: string, type: string, key: string}} Actor */
+/** @typedef {import("../api.js").Scope} Scope */
 
 /** @type {Record<string, import("../language.js").TextKey>} */
 const REASONS = {
@@ -41,7 +42,7 @@ const resumeButton = (actor, refresh) =>
   });
 
 /**
- * @param {string} app
+ * @param {Scope} app
  * @param {string} id
  * @param {() => void} refresh
  */
@@ -59,14 +60,15 @@ const cancelEffectButton = (app, id, refresh) =>
 /**
  * Nothing for work that cannot be cancelled.
  * @param {Actor} actor
+ * @param {string | undefined} tenant
  * @param {any} item of the actor's pending work
  * @param {() => void} refresh
  */
-export function cancelButton(actor, item, refresh) {
+export function cancelButton(actor, tenant, item, refresh) {
   const name = item.timer;
   let cancel;
   if (item.kind === "effect" && item.id) {
-    cancel = cancelEffectButton(actor.app, String(item.id), refresh);
+    cancel = cancelEffectButton({ name: actor.app, tenant }, String(item.id), refresh);
   } else if (item.kind === "timer" && name) {
     cancel = confirmed(
       {
@@ -136,7 +138,7 @@ export function actorControls(actor, inspected, refresh) {
  * @param {() => void} refresh
  */
 export function appPauses(app, refresh) {
-  const { name } = app;
+  const name = scopeName(app);
   /** @param {{type: string | null, since_ms: number}} pause */
   const pauseNotice = ({ type, since_ms: since }) => {
     const values = { name: type ?? name, time: date(since) };
@@ -144,7 +146,7 @@ export function appPauses(app, refresh) {
     const text = t(type === null ? "app.resume" : "actor.resume");
     return notice([
       t(type === null ? "app.pausedSince" : "app.typePausedSince", values),
-      confirmed({ ...words, text }, () => apps.resume(name, type), refresh),
+      confirmed({ ...words, text }, () => apps.resume(app, type), refresh),
     ]);
   };
   const words = { title: t("app.pauseTitle", { name }), why: t("app.pauseWhy") };
@@ -154,7 +156,7 @@ export function appPauses(app, refresh) {
       h(
         "div",
         { class: "bar small" },
-        confirmed({ ...words, text: t("app.pause") }, () => apps.pause(name), refresh),
+        confirmed({ ...words, text: t("app.pause") }, () => apps.pause(app), refresh),
       ),
   ];
 }
@@ -171,7 +173,7 @@ export const pausedSection = (app, paused, refresh) => [
     paused.some(({ pause }) => !["operator", "exception"].includes(pause.reason)) &&
     notice([
       `${t("paused.advice")} `,
-      button(t("paused.retry"), () => apps.resume(app.name).then(refresh)),
+      button(t("paused.retry"), () => apps.resume(app).then(refresh)),
     ]),
   table(
     t("paused"),
@@ -193,7 +195,7 @@ export const pausedSection = (app, paused, refresh) => [
 ];
 
 /**
- * @param {string} app
+ * @param {Scope} app
  * @param {any[]} effects
  * @param {() => void} refresh
  */
@@ -205,7 +207,7 @@ export const effectsTable = (app, effects, refresh) =>
       cells: [
         String(item.id ?? ""),
         h("span", { class: "mono" }, item.name),
-        actorLink(app, item.actor),
+        actorLink(app.name, item.actor),
         [item.overdue && [tag("bad", t("effect.overdue")), " "], String(item.attempts ?? "?")],
         long(item.last_error ?? ""),
         item.id &&
@@ -216,7 +218,7 @@ export const effectsTable = (app, effects, refresh) =>
   );
 
 /**
- * @param {string} app
+ * @param {Scope} app
  * @param {"retry" | "drop"} how
  */
 async function resolveSeveral(app, how) {
@@ -259,7 +261,7 @@ async function resolveSeveral(app, how) {
 }
 
 /**
- * @param {string} app
+ * @param {Scope} app
  * @param {() => void} refresh
  */
 export const bulkButtons = (app, refresh) =>

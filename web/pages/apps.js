@@ -54,6 +54,14 @@ export const workerCount = (app) =>
 export const isPaused = (app) =>
   (app.paused_types ?? []).some((/** @type {any} */ { type }) => type === null);
 
+/**
+ * Whether requests to the app would fail. One tenant's problem does not stop the others.
+ * @param {any} app
+ * @returns {boolean}
+ */
+export const isUnavailable = (app) =>
+  Boolean(app.problem || app.resharding) && !("tenant_count" in app);
+
 /** @param {any} app */
 export function stateTag(app) {
   if (app.resharding) return tag("busy", t("app.resharding"));
@@ -64,6 +72,9 @@ export function stateTag(app) {
   if (workerCount(app) !== 0) return tag("good", t("app.running"));
   return tag(app.waiting_actors > 0 ? "warn" : "plain", t("app.noWorker"));
 }
+
+/** @param {import("../api.js").Scope} scope */
+export const scopeName = ({ name, tenant }) => (tenant ? `${name}:${tenant}` : name);
 
 /** @param {string} name */
 export const appLink = (name) =>

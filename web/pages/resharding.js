@@ -52,8 +52,12 @@ async function withResharding(app) {
   return isFrozen || progress ? { ...app, problem: null, resharding: progress ?? {} } : app;
 }
 
-/** The apps for an administrator, each with its `resharding` if one is in progress. */
-export const listApps = async () => Promise.all((await apps.list()).map(withResharding));
+/**
+ * The apps for an administrator, each with its `resharding` if one is in progress.
+ * @param {string} [tenant] see apps.list
+ */
+export const listApps = async (tenant) =>
+  Promise.all((await apps.list(tenant)).map(withResharding));
 
 /**
  * The resharding that explains why a request to an app has failed, if any. The error itself may

@@ -23,8 +23,10 @@ const FAILED_ATTEMPT = /^attempt \d+ /;
 export async function addEffectAttempts(run, steps) {
   const pending = steps.filter((s) => s.kind === "effect" && s.state === "pending" && !s.error);
   if (pending.length === 0 || !session.isAdministrator) return;
+  const inspected = await actors.inspect(run);
+  const scope = { name: run.app, tenant: inspected?.tenant };
   /** @type {any[]} */
-  const work = (await actors.inspect(run))?.pending ?? [];
+  const work = inspected?.pending ?? [];
   const effects = work.filter(({ kind }) => kind === "effect").slice(0, DESCRIBED_EFFECTS_MAX);
   const describe = async (/** @type {any} */ { id, name, value }) => {
     const at = pending.findIndex(
@@ -34,7 +36,7 @@ export async function addEffectAttempts(run, steps) {
     );
     if (at < 0) return;
     const [step] = pending.splice(at, 1);
-    const [found] = (await apps.effects(run.app, String(id), 1)).items;
+    const [found] = (await apps.effects(scope, String(id), 1)).items;
     if (String(found?.id) !== String(id) || !found.last_error) return;
     step.error = t("step.attempts", { count: number(found.attempts), error: found.last_error });
     step.isRetriedByLeader = true;

@@ -92,8 +92,9 @@ export function runCounter(app) {
  * @param {string} app
  * @param {string[]} types
  * @param {(RunCount[] | null)[]} [counts] in the order of the types
+ * @param {string} [key] the prefix of their keys
  */
-export function workflowsTable(app, types, counts = []) {
+export function workflowsTable(app, types, counts = [], key = "") {
   /**
    * @param {string} type
    * @param {string} phase
@@ -102,7 +103,7 @@ export function workflowsTable(app, types, counts = []) {
   const link = (type, phase, counted) =>
     h(
       "a",
-      { href: linkTo("runs", [app, type], { phase }), "data-focus": `runs ${type} ${phase}` },
+      { href: linkTo("runs", [app, type], { phase, key }), "data-focus": `runs ${type} ${phase}` },
       phase ? stateText(phase) : long(type),
       counted && [" ", h("b", {}, countText(counted))],
     );

@@ -3,7 +3,7 @@ import { apps, runs } from "../api.js";
 import { t } from "../language.js";
 import { h, notice, number, place, table, tag, wordsOf } from "../page.js";
 import { session } from "../session.js";
-import { actorLink, appLink } from "./apps.js";
+import { actorLink, appLink, isUnavailable } from "./apps.js";
 import { listApps, reshardingBehind, reshardingNotice } from "./resharding.js";
 import { errorSummary, workflowsTable } from "./runs.js";
 
@@ -31,6 +31,7 @@ const versionsTable = ({ workflow_runs: versions, version: active, workers }) =>
  * @param {string[]} types
  */
 async function stuckRuns(app, types) {
+  if ("tenant_count" in app) return []; // each tenant has its own list
   if (!app.workflow_runs?.some((/** @type {any} */ { stuck }) => stuck > 0)) return [];
   const pages = await Promise.all(
     types.map((type) => runs.list(app.name, type, { phase: "stuck", limit: STUCK_SHOWN })),
@@ -73,7 +74,7 @@ export function workflowsPage() {
 
   /** @param {any} app only its name, unless the user is an administrator */
   const describe = async (app) => {
-    if (app.problem || app.resharding) return { app, types: [], problem: app.problem };
+    if (isUnavailable(app)) return { app, types: [], problem: app.problem };
     const id = JSON.stringify([app.name, app.version, app.types]);
     try {
       if (!known.has(id)) {

@@ -659,6 +659,11 @@ export const chinese = {
   "transfer.do": "转移",
 
   "shards.count": "分片",
+  tenant: "租户",
+  "tenant.unknown": "该应用没有这个租户。",
+  tenants: "租户",
+  "tenants.none": "该应用还没有租户。",
+  "tenants.manage": "新建或删除",
   "map.show": "在地图上查看",
   "map.all": "查看所有节点的副本",
   "map.leaders": "Leader",

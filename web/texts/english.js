@@ -658,6 +658,11 @@ export const english = {
   "transfer.do": "Transfer",
 
   "shards.count": "shards",
+  tenant: "Tenant",
+  "tenant.unknown": "This app has no such tenant.",
+  tenants: "Tenants",
+  "tenants.none": "This app has no tenants yet.",
+  "tenants.manage": "Sign up or remove",
   "map.show": "Show on the map",
   "map.all": "Show the replicas of all nodes",
   "map.leaders": "leaders",
