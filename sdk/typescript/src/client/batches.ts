@@ -22,6 +22,8 @@ export interface Sendable {
   readonly waitMs: number;
   readonly signal: AbortSignal | undefined;
   readonly lane: Lane | undefined;
+  /** Whose positions it needs, in an app with a group for each tenant. */
+  readonly tenant?: string;
   /** Set when it is sent, if it has a lane and none. */
   positions: number[] | undefined;
 }
@@ -180,12 +182,14 @@ class Batch {
 
   #encode(): string {
     const sentAt = new Map<number[], number>();
-    let current: number[] | undefined;
+    const current = new Map<string, number[]>();
     let text = "";
     this.#entries.forEach(({ call, timeoutMs }, index) => {
       text += `{"timeout_ms":${timeoutMs},`;
       if (call.lane) {
-        call.positions ??= current ??= this.lanes.positions();
+        const { tenant = "" } = call;
+        if (!current.has(tenant)) current.set(tenant, this.lanes.positions(tenant));
+        call.positions ??= current.get(tenant) ?? [];
         const earlier = sentAt.get(call.positions);
         if (earlier === undefined) sentAt.set(call.positions, index);
         text += `"lane":"${call.lane.name}","sequence":${call.lane.sequence},` +

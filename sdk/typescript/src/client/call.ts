@@ -36,6 +36,8 @@ export interface CallRequest {
 export class Caller {
   readonly batches: Batches;
   keysUntilMs = -Infinity;
+  /** A node has said that the app has a group for each tenant. */
+  hasTenants = false;
 
   constructor(readonly network: Network) {
     this.batches = new Batches(network);
@@ -45,6 +47,7 @@ export class Caller {
 export class Call implements Sendable {
   members = "";
   lane: Lane | undefined;
+  tenant = "";
   positions: number[] | undefined;
   readonly waitMs: number;
   readonly signal: AbortSignal | undefined;
@@ -67,6 +70,7 @@ export class Call implements Sendable {
       else request.headers["Idempotency-Key"] = caller.network.newKey();
     }
     this.#encode();
+    if (this.lane && caller.hasTenants) this.#useTenant();
   }
 
   end(): void {
@@ -114,7 +118,7 @@ export class Call implements Sendable {
         if (result instanceof TroupeError) {
           this.#afterRejection(endpoint, result);
         } else {
-          if (result.position) batches.lanes.observe(result.position);
+          if (result.position) batches.lanes.observe(result.position, this.tenant);
           if (result.status < 300) return result;
           this.#prepareRepeat(endpoint, token, result);
         }
@@ -143,6 +147,9 @@ export class Call implements Sendable {
       this.positions = undefined;
       this.#mayHaveRun = false;
       this.#isUnknown = false;
+    } else if (this.lane && result.status === NO_LANE && this.#lacksTenant(result)) {
+      this.#caller.hasTenants = true;
+      this.#useTenant();
     } else if (this.lane && result.status === NO_LANE) {
       this.#caller.keysUntilMs = this.#caller.network.clock.now() + NO_LANE_MS;
       if (this.#mayHaveRun) throw new TroupeError("unreachable", `${endpoint}: offers no lanes`);
@@ -151,6 +158,18 @@ export class Call implements Sendable {
       if (result.cursor) this.noteResult();
       throw errorOf(result.status, JSON.stringify(result.body ?? null), token);
     }
+  }
+
+  #lacksTenant({ body }: Result): boolean {
+    const { tenant } = (body ?? {}) as { tenant?: string };
+    return tenant !== undefined && !this.tenant && !this.#mayHaveRun;
+  }
+
+  #useTenant(): void {
+    // Percent-encoding leaves the characters of a tenant's name as they are.
+    this.tenant = /^[\w.-]*/.exec(this.#request.callPath.split("/").at(-2) ?? "")?.[0] ?? "";
+    this.positions = undefined;
+    this.members += `,"tenant":"${this.tenant}"`;
   }
 
   #useKey(): void {

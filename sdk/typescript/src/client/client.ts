@@ -5,6 +5,7 @@ import {
   checkOptions, type Actor, type ActorDeclaration, type Names, type State,
 } from "../declarations/actor.js";
 import type { Workflow, WorkflowDeclaration } from "../declarations/workflow.js";
+import { TroupeError } from "../errors.js";
 import type { Network } from "./network.js";
 import { ActorRef, WorkflowRef } from "./ref.js";
 import { Transport, type RequestOptions } from "./transport.js";
@@ -45,6 +46,11 @@ export interface IssuedToken {
   /** What handlers get as `c.caller`: "user:" and the subject. */
   caller: string;
   expires: Date;
+}
+
+export interface SignUpOptions extends RequestOptions {
+  /** A repeat with the same key succeeds again. The default is a random one. */
+  idempotencyKey?: string;
 }
 
 export class Client {
@@ -92,6 +98,60 @@ export class Client {
     const { json } = await this.#transport.send({ ...rest, path, query: {}, body });
     const { token, caller, expires_ms } = json as IssuedToken & { expires_ms: number };
     return { token, caller, expires: new Date(expires_ms) };
+  }
+
+  /**
+   * Signs up a tenant of an app with a group for each, and returns its exact name, such as
+   * "acme@17". Throws "duplicate_group" if another sign-up has taken the name.
+   */
+  async createTenant(tenant: string, options: SignUpOptions = {}): Promise<string> {
+    checkOptions(options, ["idempotencyKey", "timeoutMs", "signal"], "createTenant");
+    const { idempotencyKey = this.#transport.network.newKey(), ...rest } = options;
+    const { json } = await this.#transport.send({
+      ...rest, method: "PUT", path: this.#pathOf(tenant), query: {}, isCommand: true,
+      headers: { "Idempotency-Key": idempotencyKey },
+    });
+    return `${tenant}@${(json as { id: string }).id}`;
+  }
+
+  /** Yields the names of the app's tenants, in order. */
+  async *tenants({ timeoutMs, signal }: RequestOptions = {}): AsyncGenerator<string, void> {
+    const path = `/admin/v1/kinds/${encodeURIComponent(this.app)}/groups`;
+    for (const query: Record<string, string> = {}; ;) {
+      const { json } = await this.#transport.send({ path, query, timeoutMs, signal });
+      const page = json as { groups: string[]; next: string | null };
+      yield* page.groups.map((group) => group.slice(this.app.length + 1));
+      if (page.next === null) return;
+      query.after = page.next;
+    }
+  }
+
+  /**
+   * Deletes a tenant with all its data. Throws "unknown_group" if there is none. With an exact
+   * name, it succeeds once that tenant is gone, and never removes a later one.
+   */
+  async removeTenant(tenant: string, options: RequestOptions = {}): Promise<void> {
+    checkOptions(options, ["timeoutMs", "signal"], "removeTenant");
+    let exact = tenant;
+    if (!tenant.includes("@")) {
+      const path = `${this.#pathOf(tenant)}/id`;
+      const { json } = await this.#transport.send({ ...options, path, query: {} });
+      exact = `${tenant}@${(json as { id: string }).id}`;
+    }
+    try {
+      await this.#transport.send(
+        { ...options, method: "DELETE", path: this.#pathOf(exact), query: {}, isCommand: true });
+    } catch (cause) {
+      if (!(cause instanceof TroupeError)) throw cause;
+      if (cause.code === "outcome_unknown") {
+        throw new TroupeError(cause.code, `${cause.message}; repeat it for ${exact}`, { cause });
+      }
+      if (cause.code !== "unknown_group") throw cause;
+    }
+  }
+
+  #pathOf(tenant: string): string {
+    return `/admin/v1/groups/${encodeURIComponent(`${this.app}:${tenant}`)}`;
   }
 
   /** Another client of the same app, such as an end user's. */

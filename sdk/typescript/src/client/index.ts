@@ -11,7 +11,7 @@ export { InvalidValue, TroupeError } from "../errors.js";
 export { double, retired } from "../values/formats.js";
 export {
   type Action, Client, type ClientOptions, type IssuedToken, type IssueOptions, type ListOptions,
-  type Permission,
+  type Permission, type SignUpOptions,
 } from "./client.js";
 export type {
   ActorRef, CallOptions, Observed, StartOptions, WatchOptions, WorkflowRef,

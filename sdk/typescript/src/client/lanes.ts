@@ -8,6 +8,8 @@ const POSITION_MS_MAX = 300_000;
 export const CALL_MS_MAX = 300_000;
 /** After a longer pause, the process may be one of several that were started from a snapshot. */
 const PAUSE_MS_MAX = 60_000;
+/** Forgetting a tenant's position costs its next command a round trip. */
+const TENANTS_MAX = 10_000;
 
 /** Has one call at a time. */
 export interface Lane {
@@ -22,7 +24,8 @@ export class Lanes {
   readonly #network: Network;
   readonly #idle: Lane[] = [];
   #usedMs = 0;
-  #seen: { position: number; timeMs: number }[] = [];
+  /** By tenant, which is "" in an app without tenants, and by shard. The latest is last. */
+  readonly #seen = new Map<string, { position: number; timeMs: number }[]>();
 
   constructor(network: Network) {
     this.#network = network;
@@ -42,20 +45,24 @@ export class Lanes {
   }
 
   /** Keeps the latest position and not the highest, because a restore lowers it. */
-  observe([shard, count, position]: Position): void {
-    if (this.#seen.length !== count) {
-      this.#seen = Array.from({ length: count }, () => ({ position: 0, timeMs: 0 }));
+  observe([shard, count, position]: Position, tenant: string): void {
+    let seen = this.#seen.get(tenant);
+    if (seen?.length !== count) {
+      seen = Array.from({ length: count }, () => ({ position: 0, timeMs: 0 }));
     }
-    this.#seen[shard] = { position, timeMs: this.#network.timeOfDay() };
+    seen[shard] = { position, timeMs: this.#network.timeOfDay() };
+    if (tenant) this.#seen.delete(tenant);
+    this.#seen.set(tenant, seen);
+    if (this.#seen.size > TENANTS_MAX) this.#seen.delete(this.#seen.keys().next().value ?? "");
   }
 
   forgetPositions(): void {
-    this.#seen = [];
+    this.#seen.clear();
   }
 
-  positions(): number[] {
+  positions(tenant: string): number[] {
     const nowMs = this.#network.timeOfDay();
-    return this.#seen.map(({ position, timeMs }) =>
+    return (this.#seen.get(tenant) ?? []).map(({ position, timeMs }) =>
       (Math.abs(nowMs - timeMs) <= POSITION_MS_MAX ? position : 0));
   }
 }

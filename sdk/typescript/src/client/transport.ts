@@ -28,6 +28,8 @@ export interface Request extends RequestOptions {
   query: Record<string, string>;
   /** Makes it a POST. */
   body?: string;
+  /** For a change without a body. It must be safe to repeat. */
+  method?: "PUT" | "DELETE";
   headers?: Record<string, string>;
   /** It changes something. */
   isCommand?: boolean;
@@ -121,6 +123,7 @@ export class Transport {
     const leaderless = new Set<string>();
     const command = call instanceof Call && request.isCommand ? call : undefined;
     let rejected: string | undefined;
+    let lost: TroupeError | undefined;
     let tokenPauseMs = TOKEN_PAUSE_MS;
     for (let failures = 0; ; failures++) {
       request.signal?.throwIfAborted();
@@ -146,6 +149,7 @@ export class Transport {
       }
       // A repeat would get the same response, which the node cannot send.
       if (failure.message.startsWith(TOO_LARGE_TO_SEND)) throw failure;
+      if (request.method && failure.code === "outcome_unknown") lost = failure;
       let hasExpiredAgain = false;
       if (failure.code === "forbidden" && token !== undefined) {
         const before = rejected;
@@ -175,6 +179,8 @@ export class Transport {
           continue;
         }
       }
+      // One attempt that may have run outweighs any that have not.
+      if (lost && RETRIED.has(failure.code)) throw lost;
       throw command?.finalError(failure) ?? failure;
     }
   }
@@ -248,7 +254,7 @@ async function attempt(
   try {
     const url = `${endpoint}${request.path}?${query.toString().replaceAll("+", "%20")}`;
     const options = {
-      method: request.body === undefined ? "GET" : "POST",
+      method: request.method ?? (request.body === undefined ? "GET" : "POST"),
       headers,
       body: request.body,
       signal: controller.signal,

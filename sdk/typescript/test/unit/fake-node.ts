@@ -7,6 +7,7 @@ import { text } from "node:stream/consumers";
 import type { TestContext } from "node:test";
 
 export interface Received {
+  method: string;
   url: URL;
   headers: IncomingHttpHeaders;
   body: string;
@@ -31,6 +32,7 @@ export class FakeNode {
     const node = new FakeNode();
     const server = createServer((request, response) => void text(request).then((body) => {
       const received: Received = {
+        method: request.method ?? "",
         url: new URL(request.url ?? "", node.endpoint),
         headers: request.headers,
         body,

@@ -95,6 +95,10 @@ def _target(actor: type | str) -> _Target:
     return _Target(_path(*actor.split("/")), None)
 
 
+def _tenant_path(app: str, tenant: str) -> str:
+    return "/admin/v1/groups/" + quote(f"{app}:{tenant}", safe="")
+
+
 class AsyncClient:
     """Use it in `async with`, on one event loop. Requests go to the next node after a failure,
     and are repeated until `timeout`; a command still takes effect at most once."""
@@ -151,6 +155,43 @@ class AsyncClient:
 
         issued = (await self._request(send, self._timeout, is_query=True)).body
         return IssuedToken(issued["token"], issued["caller"], from_time_ms(issued["expires_ms"]))
+
+    async def create_tenant(self, app: str, tenant: str, *,
+                            idempotency_key: str | None = None) -> str:
+        """Signs up a tenant of an app with a group for each, and returns its exact name, such as
+        "acme@17". Raises Error "duplicate_group" if the name is taken, unless a call with the same
+        `idempotency_key` has taken it."""
+        key = (self._connection.system.token_hex(16) if idempotency_key is None
+               else checked_key(idempotency_key, "idempotency_key"))
+        created = await self._change("PUT", _tenant_path(app, tenant), {"Idempotency-Key": key})
+        return f"{tenant}@{created.body['id']}"
+
+    async def tenants(self, app: str) -> AsyncGenerator[str, None]:
+        """The names of an app's tenants, in order."""
+        path, query = f"/admin/v1/kinds/{quote(app, safe='')}/groups", dict[str, Any]()
+        while True:
+            page = (await self._request(self._get(path, query, {}), self._timeout,
+                                        is_query=True)).body
+            for group in page["groups"]:
+                yield group.partition(":")[2]
+            if page["next"] is None:
+                return
+            query["after"] = page["next"]
+
+    async def remove_tenant(self, app: str, tenant: str) -> None:
+        """Deletes a tenant with all its data. Raises Error "unknown_group" if there is none. With
+        an exact name, it succeeds once that tenant is gone, and never removes a later one."""
+        if "@" not in tenant:
+            found = await self._request(self._get(f"{_tenant_path(app, tenant)}/id", {}, {}),
+                                        self._timeout, is_query=True)
+            tenant = f"{tenant}@{found.body['id']}"
+        try:
+            await self._change("DELETE", _tenant_path(app, tenant), {})
+        except Error as error:
+            if error.code == "outcome_unknown":
+                raise Error(error.code, f"{error.message}; repeat it for {tenant}") from error
+            if error.code != "unknown_group":
+                raise
 
     def with_token(self, token: Token) -> Self:
         """Another client of the same cluster, such as an end user's. Close it too."""
@@ -209,6 +250,28 @@ class AsyncClient:
                                                   allowed + NETWORK_SECONDS + wait, headers)
 
         return send
+
+    async def _change(self, method: str, path: str, headers: dict[str, str]) -> Reply:
+        """For a request that is safe to repeat. One attempt that may have run outweighs any that
+        have not."""
+        lost: list[Error] = []
+
+        async def send(endpoint: str, allowed: float) -> Reply:
+            try:
+                return await self._connection.request(
+                    endpoint, method, f"{path}?timeout_ms={math.ceil(allowed * 1000)}", None,
+                    allowed + NETWORK_SECONDS, headers)
+            except Error as error:
+                if error.code == "outcome_unknown":
+                    lost[:] = [error]
+                raise
+
+        try:
+            return await self._request(send, self._timeout, is_query=False)
+        except Error as error:
+            if lost and error.retriable:
+                raise lost[0] from error
+            raise
 
     async def _request(self, send: Attempt, timeout: float, is_query: bool) -> Reply:
         """`send` makes one attempt at an endpoint, with a timeout."""

@@ -26,7 +26,7 @@ _FAILURES_MAX = 3
 
 
 class Sendable(Protocol):
-    app: str
+    scope: str  # Of its positions.
     members: bytes  # Of its line, except for the timeout and the lane.
     wait: float
     lane: Lane | None
@@ -138,9 +138,9 @@ class _Batch:
             lane = b""
             if call.lane:
                 if call.positions is None:
-                    if call.app not in current:
-                        current[call.app] = owner.lanes.positions(call.app)
-                    call.positions = current[call.app]
+                    if call.scope not in current:
+                        current[call.scope] = owner.lanes.positions(call.scope)
+                    call.positions = current[call.scope]
                 positions = sent_at.get(id(call.positions))
                 if positions is None:
                     positions = to_json(call.positions)

@@ -207,6 +207,18 @@ class Client:
         """For an end user of one app. This client needs these permissions and `issue`."""
         return self._run(self._client.issue_token(subject, *permissions, lifetime=lifetime))
 
+    def create_tenant(self, app: str, tenant: str, *, idempotency_key: str | None = None) -> str:
+        """Signs up a tenant, and returns its exact name. See AsyncClient.create_tenant."""
+        return self._run(self._client.create_tenant(app, tenant, idempotency_key=idempotency_key))
+
+    def tenants(self, app: str) -> Iterator[str]:
+        """The names of an app's tenants, in order."""
+        return self._iterate(self._client.tenants(app))
+
+    def remove_tenant(self, app: str, tenant: str) -> None:
+        """Deletes a tenant with all its data. See AsyncClient.remove_tenant."""
+        self._run(self._client.remove_tenant(app, tenant))
+
     def with_token(self, token: Token) -> Self:
         """Another client of the same cluster, such as an end user's. Close it too."""
         other = copy.copy(self)

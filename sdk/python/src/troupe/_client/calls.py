@@ -8,6 +8,7 @@ outcome stays unknown until the command's result arrives.
 """
 
 import math
+import re
 from typing import NamedTuple
 from urllib.parse import quote
 
@@ -22,6 +23,7 @@ _STALE_POSITION, _NO_LANE = 428, 501
 _NO_LANE_SECONDS = 10
 _REPEATS_MAX = 16  # Of one attempt.
 _FORWARDED_MIN = 4  # A client with fewer commands would gain nothing from finding the leader.
+_AFTER_TENANT = re.compile(r"[^A-Za-z0-9._-]")  # Percent-encoding leaves the others as they are.
 
 
 class Address(NamedTuple):
@@ -38,16 +40,17 @@ class Caller:
     def __init__(self, batches: Batches) -> None:
         self.batches = batches
         self.keys_until = -math.inf
+        self.apps_with_tenants: set[str] = set()
 
 
 class Call:
-    __slots__ = ("app", "members", "wait", "lane", "positions", "_caller", "_address", "_message",
-                 "_headers", "_needs_identity", "_is_brief", "_deadline", "_may_have_run",
-                 "_is_query", "_unknown")
+    __slots__ = ("app", "scope", "members", "wait", "lane", "positions", "_caller", "_address",
+                 "_message", "_headers", "_needs_identity", "_is_brief", "_deadline",
+                 "_may_have_run", "_is_query", "_unknown")
 
     def __init__(self, caller: Caller, address: Address, message: bytes, headers: dict[str, str],
                  is_query: bool, timeout: float, wait: float) -> None:
-        self.app = address.type_path.rpartition("/")[0]
+        self.app = self.scope = address.type_path.rpartition("/")[0]
         self.wait = wait
         self.lane: Lane | None = None
         self.positions: list[int] | None = None
@@ -90,6 +93,8 @@ class Call:
             self._needs_identity = False
             if self._is_brief and connection.system.monotonic() >= caller.keys_until:
                 self.lane = batches.lanes.begin()
+                if self.app in caller.apps_with_tenants:
+                    self._use_tenant()
             else:
                 self._use_key()
         for _ in range(_REPEATS_MAX):
@@ -110,7 +115,7 @@ class Call:
         try:
             result = await batches.send(self, endpoint, token, seconds)
             if self.lane and "position" in result:
-                batches.lanes.observe(self.app, result["position"])
+                batches.lanes.observe(self.scope, result["position"])
             if result["status"] < 300:
                 self._note_route(endpoint, "forwarded" in result)
                 return Reply(result.get("body"), {"Troupe-Cursor": result.get("cursor", ""),
@@ -149,6 +154,9 @@ class Call:
                 raise Error("outcome_unknown",
                             "an attempt was lost, and the app no longer has its result")
             self.positions, self._may_have_run, self._unknown = None, False, None
+        elif self.lane and result["status"] == _NO_LANE and self._lacks_tenant(result):
+            self._caller.apps_with_tenants.add(self.app)
+            self._use_tenant()
         elif self.lane and result["status"] == _NO_LANE:
             now = self._caller.batches.connection.system.monotonic()
             self._caller.keys_until = now + _NO_LANE_SECONDS
@@ -157,6 +165,15 @@ class Call:
             self._use_key()
         else:
             raise failure_in(endpoint, result)
+
+    def _lacks_tenant(self, result: Result) -> bool:
+        return ("tenant" in (result.get("body") or ()) and self.scope == self.app
+                and not self._may_have_run)
+
+    def _use_tenant(self) -> None:
+        tenant = _AFTER_TENANT.split(self._address.key, maxsplit=1)[0]
+        self.scope, self.positions = f"{self.app}:{tenant}", None
+        self.members += b',"tenant":"%b"' % tenant.encode()
 
     def _use_key(self) -> None:
         self.end()

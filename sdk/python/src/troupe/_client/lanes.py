@@ -3,6 +3,7 @@
 See docs/specification/batches.md#lanes.
 """
 
+from collections import OrderedDict
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
@@ -15,6 +16,8 @@ POSITION_SECONDS_MAX = 300
 CALL_SECONDS_MAX = 300
 # After a longer pause, the process may be one of several that were started from a snapshot.
 _PAUSE_SECONDS_MAX = 60
+# Each tenant has its own. Forgetting one costs its next command a round trip.
+_SCOPES_MAX = 10_000
 
 
 @dataclass(slots=True)
@@ -27,13 +30,15 @@ class Lane:
 
 
 class Lanes:
-    """Those of one client. A lane may be used with any shard of any app."""
+    """Those of one client. A lane may be used with any shard of any app. Positions belong to a
+    scope: an app, or one tenant of an app with a group for each."""
 
     def __init__(self, system: System) -> None:
         self._system = system
         self._idle: list[Lane] = []
         self._used = 0.0  # The time of the last call.
-        self._seen: dict[str, list[tuple[int, float]]] = {}  # By app and shard: position and time.
+        # By scope and shard: position and time. The scope that was used last is last.
+        self._seen: OrderedDict[str, list[tuple[int, float]]] = OrderedDict()
         _forks.watch(self)
 
     def after_fork(self) -> object:
@@ -53,22 +58,25 @@ class Lanes:
     def end(self, lane: Lane) -> None:
         lane.pool.append(lane)
 
-    def observe(self, app: str, position: Sequence[int]) -> None:
+    def observe(self, scope: str, position: Sequence[int]) -> None:
         """Keeps the latest position and not the highest, because a restore lowers it."""
         shard, count, number = position
-        seen = self._seen.get(app)
+        seen = self._seen.get(scope)
         if seen is None or len(seen) != count:
-            seen = self._seen[app] = [(0, 0)] * count
+            seen = self._seen[scope] = [(0, 0)] * count
+        self._seen.move_to_end(scope)
+        if len(self._seen) > _SCOPES_MAX:
+            self._seen.popitem(last=False)
         # The monotonic clock stops while the machine sleeps.
         seen[shard] = number, self._system.time()
 
     def forget_positions(self) -> None:
         self._seen.clear()
 
-    def positions(self, app: str) -> list[int]:
+    def positions(self, scope: str) -> list[int]:
         now = self._system.time()
         return [number if abs(now - time) <= POSITION_SECONDS_MAX else 0
-                for number, time in self._seen.get(app, ())]
+                for number, time in self._seen.get(scope, ())]
 
 
 def could_run(positions: Sequence[int], stale: Mapping[str, Any]) -> bool:

@@ -23,7 +23,7 @@ _REJOIN_PAUSE_SECONDS = 0.5  # After a stream has dropped a watch at once.
 class _Poll:
     """As a line of a batch."""
 
-    app = ""
+    scope = ""
     wait = _FIRST_WAIT_MS / 1000
     lane: Lane | None = None
     positions: list[int] | None = None
