@@ -39,6 +39,15 @@ struct name_check {
   std::string exact_name{};  ///< of a kind's group that exists; see codec::exact_group_name()
 };
 
+/// The group that a message for some name is to reach.
+struct message_receiver {
+  std::string address;  ///< for requests: the exact name of a kind's group, or a fixed group's name
+  raft::group_id id;
+  /// last_removal() at its creation. A message that was sent before that removal may be meant for
+  /// an earlier group of the name. 0 for a fixed group.
+  std::uint64_t removal_before = 0;
+};
+
 /// The members that one group should have, and the way there. Only its group actor uses it.
 class membership_plan {
  public:
@@ -98,6 +107,11 @@ class group_placement {
   virtual void catch_up(std::function<void(error)> done) = 0;
   /// Whether the group may hold this query for a long time, as it does a watch.
   [[nodiscard]] virtual bool may_wait(const std::string& group, std::string_view query) const = 0;
+  /// The outcome of an empty query of this name, if that is shard_count_name() of an app with a
+  /// group for each tenant. Any other request is for the tenant that has the name.
+  [[nodiscard]] virtual std::optional<result> tenant_layout(const std::string& /*group*/) const {
+    return std::nullopt;
+  }
 
   // ---- replicas ---------------------------------------------------------------------------------
 
@@ -111,6 +125,19 @@ class group_placement {
   /// The processor version that a shard with these members should activate; 0 if there is none.
   [[nodiscard]] virtual std::uint32_t version_for(raft::group_id shard,
                                                   const raft::configuration& members) const = 0;
+
+  // ---- channels ---------------------------------------------------------------------------------
+
+  /// The position of the last removal of a kind's group; 0 if there was none. Takes no lock. It
+  /// falls only if a restart or a rescue takes the view back.
+  [[nodiscard]] virtual std::uint64_t last_removal() const { return 0; }
+  /// The fixed group, or the group of a kind, with this name, even if this node's program does not
+  /// have it. None for the directory and for shards of apps. An old view may miss a group or show
+  /// its predecessor, so call catch_up() before you give up a message.
+  [[nodiscard]] virtual std::optional<message_receiver> find_receiver(
+      const std::string& /*name*/) const {
+    return std::nullopt;
+  }
 
   // ---- quotas -----------------------------------------------------------------------------------
 

@@ -51,6 +51,8 @@ class cluster_directory {
   [[nodiscard]] virtual std::shared_ptr<const placement::directory> snapshot() const = 0;
   [[nodiscard]] virtual std::optional<group_route> route(const std::string& group) const = 0;
   [[nodiscard]] virtual placement::placement_mode mode() const = 0;
+  /// See placement::directory::last_removal(). Takes no lock.
+  [[nodiscard]] virtual std::uint64_t last_removal() const { return 0; }
   /// The term in which this node leads the directory, if it does.
   [[nodiscard]] virtual std::optional<raft::term> leading_term() const = 0;
   /// The directory's log time, advanced to the present. It counts the time for which the cluster

@@ -9,6 +9,7 @@
 #include "cluster/directory/cluster_directory.hpp"
 #include "cluster/directory/reconciler.hpp"
 #include "cluster/placement/directory/quotas.hpp"
+#include "cluster/placement/directory/tenant_apps.hpp"
 #include "groups/requests/shard_names.hpp"
 #include "persistence/wording.hpp"
 
@@ -44,6 +45,29 @@ name_check rejected_name(error_code code, std::string message) {
 name_check unknown_name(std::string_view group) {
   return rejected_name(error_code::unknown_group,
                        "No corresponding Raft Group found : " + std::string(group));
+}
+
+/// Whether a program adds a fixed group of this name, which may not be founded yet.
+bool is_declared_as_fixed(const placement::directory& state, const std::string& name) {
+  return std::ranges::any_of(state.nodes, [&](const auto& node) {
+    const auto& declared = node.second.description;
+    return declared.supported.contains(name) && !declared.shard_counts.contains(name);
+  });
+}
+
+std::optional<message_receiver> receiver_in(const placement::directory& state,
+                                            const std::string& name, bool is_fixed_here) {
+  if (const auto* id = placement::lookup(state.group_ids, name)) {
+    const auto& group = state.groups.at(*id);
+    if (state.is_kind(group.app)) {
+      return message_receiver{codec::exact_group_name(name, *id), *id, group.removal_before};
+    }
+    if (group.is_placed()) return std::nullopt;
+  } else if (!is_fixed_here && !is_declared_as_fixed(state, name)) {
+    return std::nullopt;
+  }
+  if (!codec::is_valid_group_name(name)) return std::nullopt;  // as for the directory
+  return message_receiver{name, codec::group_id_of(name)};
 }
 
 class directory_placement final : public group_placement {
@@ -117,8 +141,21 @@ class directory_placement final : public group_placement {
   }
 
   [[nodiscard]] bool may_wait(const std::string& group, std::string_view query) const override {
-    const auto app = apps_->find(app_named_by(group));
+    const auto app = apps_->find(std::string_view(group).substr(0, group.find(':')));
     return app && app->may_wait(query);
+  }
+
+  [[nodiscard]] std::optional<result> tenant_layout(const std::string& group) const override {
+    if (!group.ends_with(shard_count_suffix)) return std::nullopt;
+    const std::string app(app_named_by(group));
+    if (const auto added = apps_->find(app)) {
+      if (!added->has_tenants()) return std::nullopt;
+      return result(response{raft::bytes(added->tenant_layout), {}, {}});
+    }
+    bool is_elsewhere = false;
+    directory_->read([&](const auto& state) { is_elsewhere = placement::has_tenants(state, app); });
+    if (!is_elsewhere) return std::nullopt;
+    return rejected_name(error_code::no_leader, "this node does not run app '" + app + "'").outcome;
   }
 
   [[nodiscard]] std::unique_ptr<membership_plan> plan_for(const group_spec& spec) override {
@@ -158,6 +195,18 @@ class directory_placement final : public group_placement {
       if (is_supported) version = app->active_version;
     });
     return version;
+  }
+
+  [[nodiscard]] std::uint64_t last_removal() const override { return directory_->last_removal(); }
+
+  [[nodiscard]] std::optional<message_receiver> find_receiver(
+      const std::string& name) const override {
+    const auto here = groups_->find(name);
+    std::optional<message_receiver> found;
+    directory_->read([&](const placement::directory& state) {
+      found = receiver_in(state, name, here && !here->is_shard());
+    });
+    return found;
   }
 
   [[nodiscard]] quota_status quota_of(raft::group_id group) const override {

@@ -181,7 +181,8 @@ class directory_processor final : public processor {
                                   ? placement::many_groups_max
                                   : placement::groups_max;
     const placement::entry_stamp entry{clock.position, clock.time_ms, groups_limit,
-                                       codec::supports(level, codec::feature::rescue_leaps)};
+                                       codec::supports(level, codec::feature::rescue_leaps),
+                                       codec::supports(level, codec::feature::channels)};
     auto outcome = placement::apply(working.state, entry, asked);
     if (!outcome) return outcome;
 

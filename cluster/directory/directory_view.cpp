@@ -106,6 +106,7 @@ std::uint64_t directory_view::estimated_ms() const {
 
 void directory_view::advance(placement::log_clock applied) {
   index_ = applied.position.index;
+  last_removal_ = state_.last_removal();
   // A follower also goes back to the entry's time. It may lead later, and must then count no more
   // than has passed since that entry. The leader's own entries only show its time at an earlier
   // moment.

@@ -2,6 +2,7 @@
 // processor writes it, and any thread may read it. Independent of commands and of the store.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -31,6 +32,7 @@ class directory_view {
   [[nodiscard]] std::shared_ptr<const placement::directory> snapshot() const;
   [[nodiscard]] std::optional<raft::term> leading_term() const;
   [[nodiscard]] std::uint64_t now_ms() const;
+  [[nodiscard]] std::uint64_t last_removal() const { return last_removal_; }
   /// Of the last entry that the view reflects and that was not rejected.
   [[nodiscard]] raft::log_index index() const;
   [[nodiscard]] std::shared_ptr<void> subscribe(listener to_call);
@@ -49,6 +51,7 @@ class directory_view {
   placement::directory state_;
   std::uint64_t revision_ = 0;  ///< counts the changes of `state_`
   raft::log_index index_;
+  std::atomic<std::uint64_t> last_removal_{0};  ///< of `state_`; read without the lock
   std::optional<raft::term> leading_term_;
   /// The log's time was at least `time_ms_` at `time_known_at_`.
   std::uint64_t time_ms_ = 0;

@@ -12,6 +12,7 @@
 #include "cluster/founding/founding_file.hpp"
 #include "cluster/founding/founding_messages.hpp"
 #include "cluster/founding/publish_founding.hpp"
+#include "groups/channels/channel_carrier.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -337,11 +338,21 @@ class keeper {
            });
   }
 
+  void publish_reused_ids() const {
+    if (!node_.carrier) return;
+    std::set<raft::group_id> reused;
+    for (const auto& [id, record] : founder_.state().groups) {
+      if (record.removals != 0) reused.insert(id);
+    }
+    node_.carrier->reused_ids.set(std::move(reused));
+  }
+
   void publish() {
     if (std::exchange(published_, founder_.version()) != founder_.version()) {
       version_ = std::max<std::uint64_t>(version_base_ + published_, 1);
       encoded_ = codec::encode_founding_state(founder_.state());
       for (const auto& [id, peer] : peers_) compare_foundings(id);
+      publish_reused_ids();
     }
     table().set_founding_waits_for(awaited_nodes(founder_.obstacles(), table().addresses()));
     const bool waits = waits_to_be_added();

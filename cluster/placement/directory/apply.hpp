@@ -15,9 +15,10 @@ namespace troupe::placement {
 /// The log entry that carries a command.
 struct entry_stamp {
   generation position;
-  std::uint64_t time_ms = 0;  ///< the log's time, which is equal on every replica
+  std::uint64_t time_ms = 0;              ///< the log's time, which is equal on every replica
   std::size_t groups_limit = groups_max;  ///< by the entry's feature level
   bool marks_replacements = false;        ///< likewise; see group_record::replaces_lost
+  bool orders_removals = false;           ///< likewise; see group_record::removal_before
 };
 
 outcome apply(directory& state, const entry_stamp& entry, const register_node& asked);

@@ -104,6 +104,15 @@ void found_group(directory& state, group_record& group, const node_list& voters,
   if (!group.is_converged) set_desired(group, state.members, now);
 }
 
+void count_as_removal(directory& state, const entry_stamp& entry) {
+  if (entry.orders_removals) state.last_removals[era_of(entry.position.term)] = entry.position;
+}
+
+void follow_removals(const directory& state, const entry_stamp& entry, group_record& group) {
+  if (entry.orders_removals && state.is_kind(group.app))
+    group.removal_before = state.last_removal();
+}
+
 outcome check_unregistered(const directory& state, const std::string& name) {
   for (const auto& [id, node] : state.nodes) {
     if (!node.is_down() && node.description.supported.contains(name)) {
@@ -153,6 +162,7 @@ outcome apply(directory& state, const entry_stamp& entry, const create_group& as
   auto& group = insert_group(state, asked.group.id, asked.name, kind);
   found_group(state, group, asked.group.voters, entry.position);
   group.replaces_lost = asked.is_restored;
+  follow_removals(state, entry, group);
   return {};
 }
 
@@ -181,6 +191,9 @@ outcome apply(directory& state, const entry_stamp& entry, const adopt_group& ask
     }
     if (asked.app) state.apps.try_emplace(asked.app->name, *asked.app);
     group = &insert_group(state, asked.id, asked.name, asked.app ? asked.app->name : "");
+    // The rescue that has lost this group may also have lost an earlier one of its name.
+    if (state.is_kind(group->app)) count_as_removal(state, entry);
+    follow_removals(state, entry, *group);
   } else if (group->name != asked.name) {
     return reject(rejection_code::id_in_use, {}, asked.id);
   } else if (state.mode == placement_mode::running || (state.roles && !group->is_placed())) {
@@ -227,6 +240,7 @@ outcome apply(directory& state, const entry_stamp& entry, const remove_app& aske
     if (group.app == asked.name) shards.push_back(id);
   }
   for (const group_id id : shards) replace_with_tombstone(state, id, entry.position);
+  if (app->is_kind() && !shards.empty()) count_as_removal(state, entry);
   state.apps.erase(asked.name);
   state.reshardings.erase(asked.name);
   state.layouts.erase(asked.name);
@@ -290,10 +304,12 @@ outcome apply(directory& state, const entry_stamp& entry, const recreate_shard& 
 
   const auto name = old->name;
   const auto app = old->app;
+  const auto removal_before = old->removal_before;
   abandon_resharding(state, app, "a rescue has recreated shard " + name);  // it is not frozen
   replace_with_tombstone(state, asked.group, entry.position);
   auto& replacement = insert_group(state, id, name, app);
   replacement.replaces_lost = entry.marks_replacements;
+  replacement.removal_before = removal_before;  // it is the same tenant
   found_group(state, replacement, voters, entry.position);
   return {};
 }

@@ -128,6 +128,10 @@ std::optional<generation> directory::removal_of(group_id group,
   return last != nullptr && *seen <= *last ? std::optional(*last) : std::nullopt;
 }
 
+std::uint64_t directory::last_removal() const {
+  return last_removals.empty() ? 0 : last_removals.rbegin()->second.index.value();
+}
+
 bool directory::is_lost(const node_record& node, std::uint64_t now_ms) const {
   return node.is_down() && has_passed(repair_after_ms, *node.down_since_ms, now_ms);
 }

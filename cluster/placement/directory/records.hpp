@@ -155,6 +155,9 @@ struct group_record {
   raft::log_position started{};
   /// From feature level 8, until it has started: a rescue or a restore has created it.
   bool replaces_lost = false;
+  /// Of a kind's group, from feature level 8: directory::last_removal() when it was created. A
+  /// message that was sent before that removal may be meant for an earlier group of this name.
+  std::uint64_t removal_before = 0;
 
   /// Whether the directory places it. That includes the groups of kinds.
   [[nodiscard]] bool is_placed() const { return !app.empty(); }
@@ -323,6 +326,9 @@ struct directory {
   /// old to tell. Of a kind's group, `seen` is any generation in which it existed.
   [[nodiscard]] std::optional<generation> removal_of(group_id group,
                                                      std::optional<generation> seen) const;
+  /// The index of the latest of `last_removals`, or 0. A rescue makes the index leap, so a later
+  /// removal also exceeds those that the rescue has lost.
+  [[nodiscard]] std::uint64_t last_removal() const;
   [[nodiscard]] bool is_lost(const node_record& node, std::uint64_t now_ms) const;
   [[nodiscard]] bool is_resharding(const std::string& app) const;
   [[nodiscard]] std::size_t down_count() const;

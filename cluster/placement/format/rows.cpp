@@ -40,20 +40,25 @@ void fields(auto& f, codec::is<deletion_order> auto& m) {
 }
 
 /// The end of a group's row. Its values are left out as long as they and all that follow are zero.
-/// A start that is present but zero stands for `replaces_lost`.
+/// A start that is present but zero stands for `replaces_lost`, unless that follows.
 struct group_tail_rule {
   static void write(codec::field_writer& w, const group_record& group) {
-    if (!group.has_started() && !group.replaces_lost) {
+    if (!group.has_started() && !group.replaces_lost && group.removal_before == 0) {
       return trailing_rule::write(w, group.created_in);
     }
     w("created_in", group.created_in);
     position_rule::write(w, group.started);
+    if (group.removal_before == 0) return;
+    w("removal_before", group.removal_before);
+    w("replaces_lost", group.replaces_lost);
   }
   static void read(codec::field_reader& r, std::string_view field, group_record& group) {
     if (r.bytes_left() == 0) return;
     r("created_in", group.created_in);
     const bool has_start = r.bytes_left() != 0;
     if (has_start) position_rule::read(r, "started", group.started);
+    trailing_rule::read(r, "removal_before", group.removal_before);
+    if (group.removal_before != 0) return r("replaces_lost", group.replaces_lost);
     group.replaces_lost = has_start && group.started == raft::log_position{};
     if (has_start ? !group.has_started() && !group.replaces_lost : group.created_in.is_none()) {
       r.fail(field, "must be left out");
@@ -184,12 +189,14 @@ class row_scope {
   void operator()(const adopt_group& asked) {
     if (asked.app) add(row_kind::app, asked.app->name);
     add_group(asked.id);
+    add(row_kind::last_removals);
   }
   void operator()(const activate_version& asked) { add(row_kind::app, asked.app); }
   void operator()(const remove_app& asked) {
     add_app_with_shards(asked.name);
     add(row_kind::layout, asked.name);
     add(row_kind::kind_quota, asked.name);
+    add(row_kind::last_removals);
   }
   void operator()(const remove_group& asked) {
     add_removal(asked.group);
