@@ -13,13 +13,16 @@
 #include "actors/fair_shares.hpp"
 #include "actors/logging.hpp"
 #include "cluster/directory/app_table.hpp"
+#include "cluster/placement/directory/tenant_apps.hpp"
 #include "cluster/placement/planner/planner.hpp"
 #include "cluster/placement/wording.hpp"
+#include "cluster/planning/channel_settler.hpp"
 #include "cluster/planning/kind_rules.hpp"
 #include "cluster/planning/node_reports.hpp"
 #include "cluster/planning/replica_keeper.hpp"
 #include "codec/feature.hpp"
 #include "groups/requests/ask_all.hpp"
+#include "persistence/wording.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -64,6 +67,8 @@ struct group_change {
   raft::group_id target{};   ///< the group to remove or limit
   std::vector<raft::group_id> proposed{};  ///< one for each attempt to create the group
   std::string obstacle = "other changes are ahead of it";
+  settling_progress settling{};                      ///< of a removal
+  std::optional<clock::time_point> blocked_since{};  ///< `settling` has not advanced since
 
   [[nodiscard]] bool is(catalog_action action) const { return asked.action == action; }
   [[nodiscard]] bool creates() const { return codec::is_creation(asked.action); }
@@ -83,12 +88,20 @@ bool expects_kind(const cluster_parts& node, std::string_view kind) {
   return added ? added->is_kind() : node.apps->is_adding();
 }
 
-/// A cluster that has just started is about to raise its level, and until then the directory
-/// rejects the proposal, which is repeated.
-bool supports_quotas(const cluster_parts& node) {
+/// A cluster that has just started is about to raise its level, and the change waits for that.
+bool will_support(const cluster_parts& node, codec::feature wanted) {
   const auto& peers = *node.facts->nodes;
   const auto level = std::max(peers.agreed(), peers.common_level(node.facts->level_max));
-  return codec::supports(level, codec::feature::quotas);
+  return codec::supports(level, wanted);
+}
+
+error tenants_need_level(const std::string& app) {
+  return {error_code::refused,
+          "the tenants of app " + app + " need feature level " +
+              std::to_string(static_cast<int>(codec::feature::tenant_apps)) +
+              ": upgrade every node, then " +
+              persistence::worded("run troupectl finish-upgrade", "raise node_options::level_max"),
+          {}};
 }
 
 error removed_meanwhile(const std::string& group) {
@@ -132,9 +145,14 @@ struct group_changer::events {
     error why;
     bool is_final = false;
   };
+  struct settling {
+    std::string group;
+    settling_progress progress;
+  };
 
   std::vector<request> added;
   std::vector<progress> progressed;
+  std::vector<settling> settled;
   std::optional<error> read;
   std::optional<placement::cluster_reports> reports;
 };
@@ -161,7 +179,7 @@ class group_changer::places : public std::enable_shared_from_this<places> {
 };
 
 /// The state of the loop. A group with changes, or a kind that is being placed, is in exactly one
-/// place: `ready_`, `paused_`, `reading_`, or a request in flight that ends with events::progress.
+/// place: `ready_`, `paused_`, `reading_`, or a request in flight that ends with an event.
 class group_changer::changes {
  public:
   explicit changes(const group_changer& owner)
@@ -178,6 +196,7 @@ class group_changer::changes {
     if (mail.reports) take(*std::move(mail.reports));
     if (mail.read) decide_all(*mail.read);
     for (const auto& progress : mail.progressed) take(progress);
+    for (auto& settling : mail.settled) take(std::move(settling));
     if (now >= expiry_at_) expire();
     if (now >= resume_at_) {
       resume_at_ = never;
@@ -342,7 +361,7 @@ class group_changer::changes {
       const auto step = next_step(group, change);
       switch (step.next) {
         case group_step::action::propose:
-          propose(group, change);
+          must_settle(change) ? settle(group, change) : propose(group, change);
           break;
         case group_step::action::wait:
           if (!change.target.is_none()) commit_to(group, change, {});
@@ -373,10 +392,14 @@ class group_changer::changes {
         step = next_removal_step(state, group, change.target, only);
       } else if (change.is(catalog_action::set_quota)) {
         step = next_quota_step(state, change.asked.name, change.asked.limits, change.target,
-                               is_expected, supports_quotas(node_));
+                               is_expected, will_support(node_, codec::feature::quotas));
       } else {
         step = is_placing ? next_placing_step(state, group, change.asked.layout, is_expected)
                           : next_creation_step(state, group, is_expected);
+      }
+      if (change.creates() && !will_support(node_, codec::feature::tenant_apps) &&
+          placement::has_tenants(state, kind_of_change(group))) {
+        step = {group_step::action::fail, tenants_need_level(kind_of_change(group))};
       }
       if (change.is(catalog_action::create_new) && step.next == group_step::action::finish &&
           !change.has_created(state.group_ids.at(group))) {
@@ -438,21 +461,66 @@ class group_changer::changes {
     is_removal ? resume(group) : await_leader(group, change);
   }
 
+  [[nodiscard]] bool must_settle(const group_change& change) const {
+    return change.is(catalog_action::remove) && change.settling.next != settling_step::remove &&
+           codec::supports(facts().nodes->agreed(), codec::feature::channels);
+  }
+
+  void settle(const std::string& group, group_change& change) {
+    const bool is_first = !change.may_be_made;
+    commit_to(group, change, is_first ? "it has not responded" : change.obstacle);
+    active_.add(kind_of_change(group));
+    take_settling_step(
+        {node_.facts, node_.placement, backend_, others_}, change.subject(group),
+        std::move(change.settling), now_, [inbox = inbox_, group](settling_progress after) {
+          inbox.post([&](events& mail) { mail.settled.push_back({group, std::move(after)}); });
+        });
+  }
+
+  void take(events::settling step) {
+    const auto& group = step.group;
+    active_.remove(kind_of_change(group));
+    auto& change = first_of(group);
+    change.settling = std::move(step.progress);
+    if (change.settling.next == settling_step::remove) return propose(group, change);
+    if (change.settling.obstacle.empty()) {
+      change.blocked_since.reset();
+      return resume(group);
+    }
+    const auto since = change.blocked_since.value_or(now_);
+    change.blocked_since = since;
+    // A restore may be needed because groups are broken, or frozen by its own earlier attempt.
+    if (change.asked.is_restored &&
+        now_ - since >= settling_timeouts * facts().election_timeout()) {
+      actors::log_warning("a restore removes group {}, whose messages may be lost or returned: {}",
+                          group, change.settling.obstacle);
+      change.settling.next = settling_step::remove;
+      return propose(group, change);
+    }
+    pause(group, change.settling.obstacle);
+  }
+
   /// An attempt is short, so that groups without a leader do not keep the others waiting.
   void await_leader(const std::string& group, group_change& change) {
     commit_to(group, change, no_leader_yet);
     change.was_created = true;
     active_.add(kind_of_change(group));
-    backend_->barrier(
-        group, 2 * facts().election_timeout(), [inbox = inbox_, group](const result& r) {
-          events::progress progress{group, {}, r || r.error().code == error_code::unknown_group};
-          if (!r && progress.is_final) {
-            progress.why = removed_meanwhile(group);
-          } else if (!r) {
-            progress.why = {error_code::no_leader, no_leader_yet, {}};
-          }
-          inbox.post([&](events& mail) { mail.progressed.push_back(std::move(progress)); });
-        });
+    auto report = [inbox = inbox_, group](const result& r) {
+      events::progress progress{group, {}, r || r.error().code == error_code::unknown_group};
+      if (!r && progress.is_final) {
+        progress.why = removed_meanwhile(group);
+      } else if (!r) {
+        const bool has_leader = r.error().code == error_code::refused;
+        progress.why = {error_code::no_leader, has_leader ? r.error().message : no_leader_yet, {}};
+      }
+      inbox.post([&](events& mail) { mail.progressed.push_back(std::move(progress)); });
+    };
+    const auto timeout = 2 * facts().election_timeout();
+    const auto kind = node_.apps->find(kind_of_change(group));
+    if (kind && kind->check_start && !change.asked.is_restored) {
+      return kind->check_start(group, timeout, std::move(report));
+    }
+    backend_->barrier(group, timeout, std::move(report));
   }
 
   /// Not needed for safety, so it may fail. It lets a caller go to any node next, and find the
@@ -604,6 +672,7 @@ void group_changer::start(caf::actor_system& system,
       running ? running->after_step(done) : done(response{});
     });
   });
+  serve_settling(node_, *others_, replicas);
   loop_.start(system, [work = std::make_shared<changes>(*this)](clock::time_point now) {
     return work->step(now);
   });

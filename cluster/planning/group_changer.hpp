@@ -7,6 +7,7 @@
 //
 //   sends    proposals and linearizable reads   to the directory
 //            barriers                           to a new group, until it has a leader
+//            what channel_settler.hpp sends     before a removal
 //            `#settled`                         to all connected nodes, after removals
 //   bound    16,384 changes, of which 256 are active. Beyond either number the kind that has the
 //            most gets overloaded or waits, and beyond twice as many every kind. Kinds take turns,
