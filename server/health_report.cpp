@@ -5,7 +5,6 @@
 #include <vector>
 
 #include "actors/tls/context.hpp"
-#include "codec/group_name.hpp"
 #include "durable/host/hosted_app.hpp"
 #include "durable/host/worker_host.hpp"
 #include "http/metrics/process_figures.hpp"
@@ -145,13 +144,32 @@ void add_shard_details(const std::shared_ptr<durable::hosted_app>& app,
   }
 }
 
+/// A shard, and the object that can query it.
+struct reported_shard {
+  std::shared_ptr<durable::hosted_app> app;
+  const durable::shard_report* shard;
+
+  [[nodiscard]] std::string group() const { return app->group_of(shard->shard); }
+};
+
+/// Of an app with tenants only those that need attention, because there may be thousands.
+std::vector<reported_shard> shards_in(const std::shared_ptr<durable::hosted_app>& app,
+                                      const durable::app_report& here) {
+  std::vector<reported_shard> all;
+  if (app->has_tenants()) {
+    for (const auto& busy : here.busy_tenants)
+      all.push_back({app->tenant(busy.tenant), &busy.shard});
+  } else {
+    for (const auto& shard : here.shards) all.push_back({app, &shard});
+  }
+  return all;
+}
+
 void describe_app(const std::shared_ptr<durable::hosted_app>& app,
                   const report_in_progress& report) {
   const auto& name = app->definition().name;
-  const auto group_of = [&](const durable::shard_report& shard) {
-    return codec::shard_group_name(name, shard.shard, app->shard_count());
-  };
   const auto here = app->report();
+  const auto shards = shards_in(app, here);
   const auto total = durable::total_of(here.shards);
   health::app_report out{here.problem.empty() ? total.problem : here.problem,
                          total.has_schema_conflict};
@@ -161,8 +179,9 @@ void describe_app(const std::shared_ptr<durable::hosted_app>& app,
   }
   const auto workers = app->workers();
   const auto turns = workers ? workers->report() : durable::turns_report{};
-  for (const auto& shard : here.shards) {
-    auto& added = out.shards[group_of(shard)] = health_of_shard(shard);
+  for (const auto& each : shards) {
+    const auto& shard = *each.shard;
+    auto& added = out.shards[each.group()] = health_of_shard(shard);
     const auto led = std::ranges::find(turns.shards, shard.shard, &durable::shard_turns::shard);
     if (led != turns.shards.end()) add_turns_to(added, *led);
     if (shard.clock.state == groups::clock_state::disagreeing) out.do_clocks_disagree = true;
@@ -171,8 +190,8 @@ void describe_app(const std::shared_ptr<durable::hosted_app>& app,
     all.apps[name] = std::move(out);
     if (!turns.shards.empty()) all.workers[name] = health_of_workers(turns, total.status.runs);
   });
-  for (const auto& shard : here.shards) {
-    if (shard.is_leading) add_shard_details(app, shard, group_of(shard), report);
+  for (const auto& each : shards) {
+    if (each.shard->is_leading) add_shard_details(each.app, *each.shard, each.group(), report);
   }
 }
 

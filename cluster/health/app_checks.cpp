@@ -1,5 +1,6 @@
 // What nodes report about their apps of durable actors: one finding per app and fault.
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <set>
 
@@ -23,8 +24,6 @@ constexpr std::uint64_t time_ahead_ms_max = 10'000;
 constexpr std::uint64_t pause_ms_max = 60'000;
 /// After a change of leader or version, a running worker has reached the shard by then.
 constexpr std::uint64_t unserved_ms_max = 10'000;
-/// A gap cannot be repaired, so it is reported for a limited time.
-constexpr std::uint64_t gap_age_ms_max = 86'400'000;
 
 /// By how much `later_ms` exceeds `earlier_ms`; 0 if either is unknown.
 std::uint64_t ms_between(std::uint64_t earlier_ms, std::uint64_t later_ms) {
@@ -51,7 +50,8 @@ bool can_be_named(const std::string& actor) {
 
 class app_check {
  public:
-  app_check(std::string name, findings& out) : name_(std::move(name)), out_(&out) {}
+  app_check(std::string name, bool has_tenants, findings& out)
+      : name_(std::move(name)), has_tenants_(has_tenants), out_(&out) {}
 
   /// Keeps each shard's report from its leader, or else from the replica that has applied most.
   void add(const node_report& node, const app_report& app) {
@@ -150,14 +150,14 @@ class app_check {
   }
 
   template <class Number>
-  [[nodiscard]] std::uint64_t total(Number shard_report::*count) const {
+  [[nodiscard]] std::uint64_t total(Number shard_report::* count) const {
     std::uint64_t sum = 0;
     for (const auto& [group, shard] : shards_) sum += shard->*count;
     return sum;
   }
 
   /// The longest that any shard has been waiting since this time.
-  [[nodiscard]] std::uint64_t longest_ms(std::uint64_t shard_report::*since_ms) const {
+  [[nodiscard]] std::uint64_t longest_ms(std::uint64_t shard_report::* since_ms) const {
     std::uint64_t longest = 0;
     for (const auto& [group, shard] : shards_) {
       longest = std::max(longest, ms_between(shard->*since_ms, shard->cluster_time_ms));
@@ -166,13 +166,25 @@ class app_check {
   }
 
   /// The shard with the highest value; null unless that is above `limit`.
-  [[nodiscard]] const shard_report* highest(std::uint64_t shard_report::*value,
+  [[nodiscard]] const shard_report* highest(std::uint64_t shard_report::* value,
                                             std::uint64_t limit) const {
     const shard_report* found = nullptr;
     for (const auto& [group, shard] : shards_) {
       if (shard->*value > (found == nullptr ? limit : found->*value)) found = shard;
     }
     return found;
+  }
+
+  /// No command lists all tenants, so this adds `option` with the tenant that has the most.
+  template <class Measure>
+  [[nodiscard]] std::vector<std::string> for_tenant(std::vector<std::string> arguments,
+                                                    Measure measure,
+                                                    const char* option = "--tenant") const {
+    if (!has_tenants_ || shards_.empty()) return arguments;
+    const auto of_shard = [&](const auto& each) { return std::invoke(measure, *each.second); };
+    const auto& group = std::ranges::max_element(shards_, {}, of_shard)->first;
+    arguments.insert(arguments.end(), {option, group.substr(group.find(':') + 1)});
+    return arguments;
   }
 
   /// Returns whether the app runs. If it does not, its queues are expected to wait.
@@ -220,7 +232,7 @@ class app_check {
   }
 
   void check_queues() const {
-    const auto check = [this](std::uint64_t shard_report::*since_ms, std::uint64_t ms_max,
+    const auto check = [this](std::uint64_t shard_report::* since_ms, std::uint64_t ms_max,
                               const char* what, const remedy& fix) {
       const auto ms = longest_ms(since_ms);
       if (ms <= ms_max) return;
@@ -233,8 +245,12 @@ class app_check {
     check(&shard_report::next_tick_ms, work_late_ms_max, "timers are late", slow);
     check(&shard_report::oldest_outgoing_ms, work_late_ms_max, "messages to other shards are late",
           remedy().ctl("check that every shard has a leader: ", {"placement", "show"}));
+    const auto effect_age = [](const shard_report& shard) {
+      return ms_between(shard.oldest_effect_ms, shard.cluster_time_ms);
+    };
     check(&shard_report::oldest_effect_ms, effect_age_ms_max, "effects are late",
-          remedy().ctl("list them with their errors: ", {"app", "effects", name_}));
+          remedy().ctl("list them with their errors: ",
+                       for_tenant({"app", "effects", name_}, effect_age)));
   }
 
   /// Of the shards whose work waits while no worker has their version; null if there is none. That
@@ -328,7 +344,8 @@ class app_check {
     const auto letters = total(&shard_report::dead_letters);
     if (letters == 0) return;
     remedy fix;
-    fix.ctl("", {"app", "dead-letters", name_}).say("; then retry or drop them");
+    fix.ctl("", for_tenant({"app", "dead-letters", name_}, &shard_report::dead_letters))
+        .say("; then retry or drop them");
     note(kind_named("dead_letters"), "it has dead letters (" + std::to_string(letters) + ")", fix);
     // Of another kind, because the alert for the letters may have been firing for weeks.
     if (total(&shard_report::are_dead_letters_full) != 0) {
@@ -337,12 +354,15 @@ class app_check {
     }
     // This count never falls, so it is a fault only until the remaining letters are resolved.
     if (const auto lost = total(&shard_report::dead_letters_dropped); lost != 0) {
-      note(kind_named("dead_letters"),
-           "dead letters were lost for lack of space (" + std::to_string(lost) +
-               " since the app was created)",
-           remedy()
-               .ctl("fix their cause, then run them again: ", {"app", "retry", name_, "--all"})
-               .ctl("; or delete them: ", {"app", "drop", name_, "--all"}, true));
+      note(
+          kind_named("dead_letters"),
+          "dead letters were lost for lack of space (" + std::to_string(lost) +
+              " since the app was created)",
+          remedy()
+              .ctl("fix their cause, then run them again: ",
+                   for_tenant({"app", "retry", name_, "--all"}, &shard_report::dead_letters))
+              .ctl("; or delete them: ",
+                   for_tenant({"app", "drop", name_, "--all"}, &shard_report::dead_letters), true));
     }
   }
 
@@ -395,7 +415,8 @@ class app_check {
                           (all.actor.empty() ? "for " : " for ") + seconds_text(all.longest_ms) +
                           ")";
       remedy fix;
-      fix.ctl("list them: ", {"app", "paused", name_});
+      const auto has_it = [&](const shard_report& shard) { return shard.pauses.contains(reason); };
+      fix.ctl("list them: ", for_tenant({"app", "paused", name_}, has_it));
       if (reason == "operator") {
         fix.say("; then resume each");
         if (can_be_named(all.actor)) fix.ctl(": ", actor_command("resume", name_, all.actor));
@@ -438,7 +459,9 @@ class app_check {
       note(kind_named("effect_failing"),
            "an effect has not succeeded in " + std::to_string(shard->oldest_effect_attempts) +
                " attempts: " + shard->oldest_effect_error,
-           remedy().ctl("check the service that it calls: ", {"app", "effects", name_}));
+           remedy().ctl("check the service that it calls: ",
+                        for_tenant({"app", "effects", name_},
+                                   [&](const shard_report& one) { return &one == shard; })));
       break;
     }
     if (const auto waiting = total(&shard_report::undeclared_results); waiting != 0) {
@@ -453,7 +476,8 @@ class app_check {
     const auto stuck = total(&shard_report::stuck_runs);
     if (stuck == 0) return;
     remedy fix;
-    fix.ctl("list them: ", {"workflow", "list", name_, "--phase", "stuck"});
+    fix.ctl("list them: ", for_tenant({"workflow", "list", name_, "--phase", "stuck"},
+                                      &shard_report::stuck_runs, "--prefix"));
     if (!missing_versions_.empty()) {
       const auto version = std::to_string(*missing_versions_.begin());
       fix.say("; those that need version " + version + " continue by themselves once you start " +
@@ -461,7 +485,8 @@ class app_check {
               "docs/how-to/repair-runs.md. For the others");
     }
     fix.ctl(missing_versions_.empty() ? "; fix the cause, then: " : ", fix the cause, then: ",
-            {"workflow", "resume", name_, "--phase", "stuck"});
+            for_tenant({"workflow", "resume", name_, "--phase", "stuck"}, &shard_report::stuck_runs,
+                       "--prefix"));
     note(kind_named("workflow_stuck"), "workflow runs are stuck (" + std::to_string(stuck) + ")",
          fix);
   }
@@ -481,8 +506,11 @@ class app_check {
     }
     if (count == 0) return;
     remedy fix("cancel or terminate a child that never ends, and detach it in the code");
+    const auto has_run = [&](const shard_report& shard) {
+      return shard.pauses.contains(std::string(waiting_restart_prefix) + why);
+    };
     fix.ctl(". Each run's error names its child: ",
-            {"workflow", "list", name_, "--phase", "running"});
+            for_tenant({"workflow", "list", name_, "--phase", "running"}, has_run, "--prefix"));
     note_actor(kind_named("workflow_waiting"), run,
                "workflow runs have waited for over an hour to restart (" + std::to_string(count) +
                    ")" + (run.empty() ? "" : ", such as " + run + ": " + why),
@@ -535,6 +563,7 @@ class app_check {
   }
 
   std::string name_;
+  bool has_tenants_;
   findings* out_;
   std::map<std::string, const shard_report*> shards_;
   std::map<std::pair<bool, std::string>, node_set> problems_;  ///< true: a schema conflict
@@ -549,7 +578,7 @@ std::map<std::string, app_check> collect_apps(const cluster_picture& cluster, fi
   std::map<std::string, app_check> apps;
   for (const auto* node : cluster.nodes()) {
     for (const auto& [name, app] : node->apps) {
-      apps.try_emplace(name, name, out).first->second.add(*node, app);
+      apps.try_emplace(name, name, is_kind(cluster, name), out).first->second.add(*node, app);
     }
   }
   return apps;

@@ -19,6 +19,8 @@ void check_membership(const survey& seen, const cluster_picture& cluster, findin
 void check_processors(const cluster_picture& cluster, findings& out);
 /// Apps of durable actors that do not run, or whose time or queues need attention.
 void check_apps(const cluster_picture& cluster, findings& out);
+/// Channels between groups that make no progress, or have lost messages.
+void check_channels(const cluster_picture& cluster, findings& out);
 /// The directory, and groups that have no leader or are not where they should be.
 void check_placement(const cluster_picture& cluster, findings& out);
 /// Nodes that cannot write, and apps that cannot serve for lack of space.

@@ -89,6 +89,9 @@ inline constexpr auto finding_kinds = std::to_array<finding_kind>({
     {"workflow_waiting", "workflow"},
     {"workflow_version", "workflow"},
     {"channel_gap", "channel gap"},
+    {"channel_stalled", "channel"},
+    {"channels_frozen", "channel"},
+    {"removal_unfinished", "channel"},
 
     {"clock", "clock"},
     {"disk", "disk"},

@@ -66,6 +66,22 @@ struct replica_report {
   }
 };
 
+/// What needs attention in one replica's channel_status.
+struct channel_report {
+  bool is_frozen = false;
+  bool has_recent_gap = false;
+  std::uint64_t closing_ms = 0;  ///< for how long a removal has kept it closed
+  // Of the channel that has made no progress for the longest time.
+  std::uint64_t stalled_ms = 0;
+  std::string receiver{};
+  std::string why{};
+  std::uint64_t queued = 0;
+  friend bool operator==(const channel_report&, const channel_report&) = default;
+};
+
+/// A gap in a channel cannot be repaired, so it is reported for a limited time.
+inline constexpr std::uint64_t gap_age_ms_max = 86'400'000;
+
 /// A groups::rejection.
 struct rejection_report {
   node_id peer;
@@ -201,6 +217,7 @@ struct node_report {
   std::map<std::string, workers_report> workers{};  ///< by app
   /// The groups that it has stopped to save its disk for the others, and how much each has grown.
   std::map<std::string, std::uint64_t> stopped_growth{};
+  std::map<std::string, channel_report> channels{};  ///< by group; only those that say something
 };
 
 // ---- the directory -----------------------------------------------------------------------------

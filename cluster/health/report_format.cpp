@@ -45,6 +45,16 @@ void fields(auto& f, codec::is<replica_report> auto& m) {
   f("problems", m.problems, list_of(as::tuple{4}));
 }
 
+void fields(auto& f, codec::is<channel_report> auto& m) {
+  f("is_frozen", m.is_frozen);
+  f("has_recent_gap", m.has_recent_gap);
+  f("closing_ms", m.closing_ms);
+  f("stalled_ms", m.stalled_ms);
+  f("receiver", m.receiver);
+  f("why", m.why, as::binary{});
+  f("queued", m.queued);
+}
+
 void fields(auto& f, codec::is<rejection_report> auto& m) {
   f("peer", m.peer);
   f("address", m.address, as::binary{});
@@ -169,6 +179,8 @@ void fields(auto& f, codec::is<node_report> auto& m) {
   }
   if (!codec::supports(level, codec::feature::growth_stops)) return;
   f("stopped_growth", m.stopped_growth, map_of());
+  if (!codec::supports(level, codec::feature::channels)) return;
+  f("channels", m.channels, map_of(as::tuple{7}));
 }
 
 std::string encode_report(const node_report& report) {

@@ -42,6 +42,24 @@ replica_report replica_of(const group_status& group, const node_set& connected) 
   return replica;
 }
 
+channel_report channels_of(const channel_status& status) {
+  const auto ms_of = [](std::chrono::milliseconds time) {
+    return static_cast<std::uint64_t>(time.count());
+  };
+  channel_report out{
+      // A restore also freezes the groups that have no use for channels.
+      .is_frozen = status.is_frozen && status.channels != 0,
+      .has_recent_gap = status.since_last_gap && ms_of(*status.since_last_gap) < gap_age_ms_max,
+      .closing_ms = status.is_closing ? ms_of(status.closing_for) : 0};
+  if (status.stalled.empty()) return out;
+  const auto& oldest = status.stalled.front();
+  out.stalled_ms = ms_of(oldest.stalled_for);
+  out.receiver = oldest.receiver;
+  out.why = oldest.why;
+  out.queued = oldest.queued;
+  return out;
+}
+
 placed_group placed_group_of(const placement::group_record& group, const placement_faults& faults,
                              const placement::group_report* led, std::uint64_t now_ms) {
   const auto found = faults.of(group);
@@ -81,6 +99,9 @@ node_report report_of(const node_status& status, std::vector<std::string> not_re
   }
   for (const auto& group : status.groups) {
     report.replicas[group.name] = replica_of(group, connected);
+    if (auto channels = channels_of(group.channels); channels != channel_report{}) {
+      report.channels[group.name] = std::move(channels);
+    }
     report.level = std::max(report.level, static_cast<std::uint32_t>(group.level));
   }
   for (const auto& group : status.unregistered) {

@@ -275,6 +275,7 @@ verdict diagnose(const survey& seen) {
   check_processors(cluster, out);
   check_apps(cluster, out);
   check_placement(cluster, out);
+  check_channels(cluster, out);
   for (const auto& node : seen.nodes) check_machine(node, out);
   check_clocks(seen.nodes, out);
   check_releases(seen, out);

@@ -77,6 +77,25 @@ json problems_of(const group_status& g) {
   return all;
 }
 
+json describe_channels(const channel_status& channels) {
+  auto stalled = json::array();
+  for (const auto& one : channels.stalled) {
+    stalled.push_back({{"receiver", one.receiver},
+                       {"for_ms", one.stalled_for.count()},
+                       {"queued", one.queued},
+                       {"why", one.why}});
+  }
+  return {{"count", channels.channels},
+          {"queued", channels.queued},
+          {"queued_bytes", channels.queued_bytes},
+          {"gaps", channels.gaps},
+          {"dropped_returns", channels.dropped_returns},
+          {"frozen", channels.is_frozen},
+          {"closing", channels.is_closing},
+          {"stalled_count", channels.stalled_count},
+          {"stalled", std::move(stalled)}};
+}
+
 /// How far a member is; only the leader knows.
 void add_progress(json& m, const raft::core_status& core, raft::node_id id) {
   m["match"] = nullptr;
@@ -133,6 +152,7 @@ json describe_group(const node_status& node, const group_status& g) {
   if (g.quota.limits != quota{} || g.quota.own != quota{}) {
     out["quota"] = describe_quota(g.quota, core.soft.role == raft::role::leader);
   }
+  if (g.channels != channel_status{}) out["channels"] = describe_channels(g.channels);
   out["members"] = json::array();
   for (const auto id : core.peers.members()) {
     json m{

@@ -31,6 +31,14 @@ std::uint64_t lag_of(const node_status& node, const raft::core_status& core) {
   return core.commit.value() - slowest.value();
 }
 
+void add_counts(channel_status& sum, const channel_status& one) {
+  sum.queued += one.queued;
+  sum.queued_bytes += one.queued_bytes;
+  sum.stalled_count += one.stalled_count;
+  sum.gaps += one.gaps;
+  sum.dropped_returns += one.dropped_returns;
+}
+
 }  // namespace
 
 kind_sums sum_up_kinds(const node_status& node) {
@@ -39,7 +47,10 @@ kind_sums sum_up_kinds(const node_status& node) {
     if (!group.is_of_kind) return;
     auto& sum = sums[group.app];
     ++sum.replicas;
-    sum.led += group.available && group.core.soft.role == raft::role::leader ? 1 : 0;
+    if (group.available && group.core.soft.role == raft::role::leader) {
+      ++sum.led;
+      add_counts(sum.channels, group.channels);
+    }
     sum.leaderless += stays_leaderless(group) ? 1 : 0;
     sum.with_problem += has_problem(group) ? 1 : 0;
     sum.differing += group.replicas_differ ? 1 : 0;

@@ -16,8 +16,9 @@ struct kind_sum {
   std::uint64_t led = 0;  ///< by this node
   std::uint64_t leaderless = 0;
   std::uint64_t with_problem = 0;  ///< also those that have not started, unlike `replicas`
-  std::uint64_t differing = 0;  ///< from a replica on another node
+  std::uint64_t differing = 0;     ///< from a replica on another node
   std::uint64_t pending_proposals = 0;
+  channel_status channels{};  ///< only the counts, of the groups that this node leads
   // The highest of any one replica.
   std::uint64_t lag_entries = 0;
   std::chrono::nanoseconds apply_longest{};

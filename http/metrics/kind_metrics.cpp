@@ -28,6 +28,21 @@ constexpr metrics::metric_of<kind_sum> kind_gauges[] = {
      "Longest time that one of the kind's processors took for a batch in the last 10 seconds",
      metrics::gauge,
      [](const auto& k) { return std::chrono::duration<double>(k.apply_longest).count(); }},
+    {"troupe_kind_messages_queued",
+     "Messages that wait for their receivers, in the groups that this node leads", metrics::gauge,
+     [](const auto& k) { return metrics::number(k.channels.queued); }},
+    {"troupe_kind_messages_queued_bytes",
+     "Size of the messages that wait, in the groups that this node leads", metrics::gauge,
+     [](const auto& k) { return metrics::number(k.channels.queued_bytes); }},
+    {"troupe_kind_channels_stalled",
+     "Channels whose last attempt to deliver has failed, in the groups that this node leads",
+     metrics::gauge, [](const auto& k) { return metrics::number(k.channels.stalled_count); }},
+    {"troupe_kind_channel_gaps",
+     "Times that incoming messages were found to be lost, in the groups that this node leads",
+     metrics::gauge, [](const auto& k) { return metrics::number(k.channels.gaps); }},
+    {"troupe_kind_returns_dropped",
+     "Returned messages that were rejected, and so dropped, in the groups that this node leads",
+     metrics::gauge, [](const auto& k) { return metrics::number(k.channels.dropped_returns); }},
 };
 
 constexpr metrics::metric_of<actors::kind_counts> kind_counters[] = {

@@ -113,6 +113,16 @@ constexpr group_figure group_figures[] = {
      [](const group_status& g) { return number(g.versions.highest); }},
     {"troupe_group_version_pinned", "Version that the group is pinned to; 0 if it is not pinned",
      [](const group_status& g) { return number(g.versions.pinned); }},
+    {"troupe_group_messages_queued", "Messages that wait for their receivers",
+     [](const group_status& g) { return number(g.channels.queued); }},
+    {"troupe_group_messages_queued_bytes", "Size of the messages that wait",
+     [](const group_status& g) { return number(g.channels.queued_bytes); }},
+    {"troupe_group_channels_stalled", "Channels whose last attempt to deliver has failed",
+     [](const group_status& g) { return number(g.channels.stalled_count); }},
+    {"troupe_group_channel_gaps", "Times that incoming messages were found to be lost",
+     [](const group_status& g) { return number(g.channels.gaps); }},
+    {"troupe_group_returns_dropped", "Returned messages that were rejected, and so dropped",
+     [](const group_status& g) { return number(g.channels.dropped_returns); }},
 };
 
 std::vector<MetricFamily> families_of_groups(const node_status& node) {

@@ -66,6 +66,22 @@ void print_members(const json& group) {
   lines.print(std::cout);
 }
 
+void add_channels(table& lines, const json& channels) {
+  std::string state;
+  if (channels.at("frozen") == true) state += ", frozen by a restore";
+  if (channels.at("closing") == true) state += ", closed for its removal";
+  lines.add({"channels", cell(channels.at("count")) + state});
+  lines.add({"queued", cell(channels.at("queued")) + " message(s), " +
+                           cell(channels.at("queued_bytes")) + " bytes"});
+  lines.add({"gaps", cell(channels.at("gaps"))});
+  lines.add({"dropped returns", cell(channels.at("dropped_returns"))});
+  for (const auto& one : channels.at("stalled")) {
+    const auto seconds = one.at("for_ms").get<std::uint64_t>() / 1'000;
+    lines.add({"stalled", "to " + cell(one.at("receiver")) + " for " + std::to_string(seconds) +
+                              " s: " + cell(one.at("why"))});
+  }
+}
+
 void print_group(const json& group) {
   table lines({"group", cell(group.at("name"))});
   lines.add({"leader", leader_of(group)});
@@ -82,6 +98,7 @@ void print_group(const json& group) {
     lines.add({"size", size_quota_text(group.at("quota"))});
     lines.add({"write rate", rate_quota_text(group.at("quota"))});
   }
+  if (group.contains("channels")) add_channels(lines, group.at("channels"));
   lines.print(std::cout);
   std::cout << '\n';
   print_members(group);

@@ -34,6 +34,7 @@ std::vector<fault> faults_of_nodes() {
         s.nodes[1].machine = {.time_ms = 1, .disk_bytes = 999, .open_files_max = 1};
       },
       [](survey& s) { s.nodes[1].stopped_growth["a"] = 1; },
+      [](survey& s) { s.nodes[0].channels["a"] = {true, true, day_ms, day_ms, "b", "why", 1}; },
       [](survey& s) { s.nodes[1].machine.connections = 100; },
       [](survey& s) { s.nodes[1].machine.certificate_expiry_ms = 1; },
       [](survey& s) { s.nodes[0].machine.is_disk_full = s.nodes[1].machine.is_disk_full = true; },
@@ -42,12 +43,8 @@ std::vector<fault> faults_of_nodes() {
       [](survey& s) { s.nodes[1].settings["level-max"] = "0"; },
       [](survey& s) { s.nodes[1].level = 2; },
       [](survey& s) { s.nodes[1].unaccounted = {"old:1"}; },
-      [](survey& s) {
-        s.nodes[1].replicas["a"].problems = {{"of_a_later_release", "why"}};
-      },
-      [](survey& s) {
-        s.nodes[1].replicas["t:a"].problems = {{"not_started", "why"}};
-      },
+      [](survey& s) { s.nodes[1].replicas["a"].problems = {{"of_a_later_release", "why"}}; },
+      [](survey& s) { s.nodes[1].replicas["t:a"].problems = {{"not_started", "why"}}; },
       [](survey& s) {
         for (auto& node : s.nodes) node.unregistered["old:0"] = {.app = "old"};
         for (auto& node : s.nodes) node.unregistered["old:0"].problems = {{"unregistered", ""}};
@@ -60,9 +57,8 @@ std::vector<fault> faults_of_nodes() {
     all.emplace_back([why](survey& s) { s.nodes[1].not_ready = {why}; });
   }
   for (const auto* why : {"given_up", "lost_data", "other_cluster", "not_member", "clone"}) {
-    all.emplace_back([why](survey& s) {
-      s.nodes[0].rejections = {{three, "h:3", false, why, ""}};
-    });
+    all.emplace_back(
+        [why](survey& s) { s.nodes[0].rejections = {{three, "h:3", false, why, ""}}; });
   }
   for (const auto kind : problem_names) {
     all.emplace_back([kind](survey& s) {
@@ -83,18 +79,12 @@ std::vector<fault> faults_of_apps() {
       [](survey& s) { s.placement->groups["shop:0"].has_zone_majority = true; },
       [](survey& s) { s.placement->groups["shop:0"].has_missing_replica = true; },
       [](survey& s) { s.placement->groups["shop:0"].move_age_ms = day_ms; },
-      [](survey& s) {
-        s.placement->waits = {{"shop:0", "no_spare_node", "none; add a node"}};
-      },
+      [](survey& s) { s.placement->waits = {{"shop:0", "no_spare_node", "none; add a node"}}; },
       [](survey& s) { s.nodes[0].apps["shop"].problem = "why"; },
       [](survey& s) { s.nodes[0].apps["shop"].has_schema_conflict = true; },
-      [](survey& s) {
-        s.nodes[0].apps["shop"].overdue = {{"pay", two, 1, 9}};
-      },
+      [](survey& s) { s.nodes[0].apps["shop"].overdue = {{"pay", two, 1, 9}}; },
       [](survey& s) { s.nodes[0].apps["shop"].oldest_version = 2; },
-      [](survey& s) {
-        s.nodes[0].workers["shop"] = {1, day_ms, 1, "t/k", "f", {{"w", "why"}}};
-      },
+      [](survey& s) { s.nodes[0].workers["shop"] = {1, day_ms, 1, "t/k", "f", {{"w", "why"}}}; },
       in_shard([](auto& s) { s.is_stopped = true; }),
       in_shard([](auto& s) { s.is_restore_unfinished = true; }),
       in_shard([](auto& s) { s.time_ms = now_ms + day_ms; }),
@@ -110,19 +100,13 @@ std::vector<fault> faults_of_apps() {
       in_shard([](auto& s) {
         s.pauses = {{"operator", {1, 1}}, {"shard_full", {1, 1}}, {"exception", {1, 1}}};
       }),
-      in_shard([](auto& s) {
-        s.pauses = {{"operator", {1, 1, "t/k"}}};
-      }),
-      in_shard([](auto& s) {
-        s.pauses = {{"type ", {1, 1}}, {"type t", {1, 1}}};
-      }),
+      in_shard([](auto& s) { s.pauses = {{"operator", {1, 1, "t/k"}}}; }),
+      in_shard([](auto& s) { s.pauses = {{"type ", {1, 1}}, {"type t", {1, 1}}}; }),
       in_shard([](auto& s) {
         s.pauses = {{"exception", {1, 1, "t/k"}}, {"restart it waits", {1, 0, "t/k"}}};
       }),
       in_shard([](auto& s) { s.are_dead_letters_full = true; }),
-      in_shard([](auto& s) {
-        s.pauses = {{"own_sends", {1, 1, "t/k"}}};
-      })};
+      in_shard([](auto& s) { s.pauses = {{"own_sends", {1, 1, "t/k"}}}; })};
 }
 
 void check_rules(const remedy& fix) {

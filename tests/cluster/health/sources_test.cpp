@@ -73,7 +73,7 @@ TEST_CASE("a health report has fixed bytes, and a truncated one is rejected") {
   report.level = 7;
   CHECK(decode_report(encode_report(report)).value().stopped_growth.empty());
   report.level = 8;
-  CHECK(encode_report(report).ends_with("\x81\xa3t:a\x09"));
+  CHECK(encode_report(report).ends_with("\x81\xa3t:a\x09\x80"));
   CHECK(decode_report(encode_report(report)).value().stopped_growth == report.stopped_growth);
 }
 
