@@ -163,6 +163,8 @@ struct app_definition {
   bool has_workers = false;
   std::uint32_t shards_max = 0;  ///< see app::shards_max(); 0 if only `shard_count` is allowed
 
+  /// See app::shard_per_tenant(). Its groups are then `NAME:TENANT`, and `shard_count` is 1.
+  [[nodiscard]] bool has_tenants() const { return schema.has_tenants; }
   /// Null if there is none.
   [[nodiscard]] const actor_definition* find_actor(std::string_view type) const;
   [[nodiscard]] const effect_definition* find_effect(std::string_view effect) const;

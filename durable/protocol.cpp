@@ -27,13 +27,17 @@ void fields(auto& f, codec::is<call_command> auto& m) {
   f.require(m.id.lane.empty() || m.id.lane.size() == lane_bytes, "lane: must have 0 or 16 bytes");
   f("sequence", m.id.sequence);
   f("position", m.id.position);
-  if (!final_part(f, !m.trace.empty() || m.is_async)) return;
+  if (!final_part(f, !m.trace.empty() || m.is_async || m.incarnation != 0)) return;
   f("trace", m.trace, codec::as::binary{trace_link_bytes});
-  const bool has_flag = final_part(f, m.is_async);
+  const bool has_flag = final_part(f, m.is_async || m.incarnation != 0);
   f.require(m.trace.size() == trace_link_bytes || (m.trace.empty() && has_flag),
             "trace: must have 56 bytes");
   if (!has_flag) return;
   f("is_async", m.is_async);
+  if (final_part(f, m.incarnation != 0)) {
+    f("incarnation", m.incarnation);
+    return f.require(m.incarnation != 0, "incarnation: must be left out if it is 0");
+  }
   f.require(m.is_async, "is_async: must be left out if it is false");
 }
 
@@ -177,7 +181,7 @@ void fields(auto& f, codec::is<resync_command> auto& m) {
 }
 
 template <class Empty>
-requires std::is_empty_v<Empty>
+  requires std::is_empty_v<Empty>
 void fields(auto& /*f*/, Empty& /*m*/) {}
 
 void fields(auto& f, codec::is<actor_query> auto& m) {
@@ -327,10 +331,10 @@ constexpr std::size_t command_header_bytes = 18;
 // The alternatives of each variant are in the order of their operations.
 constexpr auto first_command = static_cast<std::size_t>(operation::call);
 constexpr auto first_query = static_cast<std::size_t>(operation::query);
-static_assert(first_command + std::variant_size_v<shard_command> - 1 ==
-              static_cast<std::size_t>(operation::turn_done));
-static_assert(first_query + std::variant_size_v<shard_query> - 1 ==
-              static_cast<std::size_t>(operation::list_versions));
+static_assert(static_cast<std::size_t>(operation::turn_done) + 1 - first_command ==
+              std::variant_size_v<shard_command>);
+static_assert(static_cast<std::size_t>(operation::list_versions) + 1 - first_query ==
+              std::variant_size_v<shard_query>);
 
 /// Which alternative of `Variant` the bytes claim to be.
 template <class Variant>
@@ -398,6 +402,9 @@ codec::group_level level_of(const shard_command& command) {
                             message.item->has_deadline() || optional_fields_of(*message.item) > 1);
   };
   const auto* const call = std::get_if<call_command>(&command);
+  if (call != nullptr && call->incarnation != 0) {
+    return codec::level_of(codec::feature::tenant_apps);
+  }
   const auto* const done = std::get_if<effect_done_command>(&command);
   if (done != nullptr && done->spends_permit) return codec::level_of(codec::feature::rates);
   const auto* const batch = std::get_if<receive_command>(&command);

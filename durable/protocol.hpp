@@ -37,6 +37,8 @@ enum class operation : std::uint8_t {
   acknowledge = 10,
   record_row_type = 18,
   turn_done = 19,
+  // Of another group of the app, through state_batch::send(). decode_command() rejects it.
+  mail = 20,
   // Commands of administrators.
   resolve = 6,
   reset_time = 7,
@@ -214,7 +216,12 @@ struct call_command {
   call_id id{};
   std::string trace{};    ///< see trace_link.hpp
   bool is_async = false;  ///< the reply may be pending; only for a worker app
+  /// Only for a tenant's shard. Unless it is 0 or the shard's own, the call does not run, and the
+  /// reply is_stale. So a retry cannot reach a later tenant of the same name.
+  std::uint64_t incarnation = 0;
 };
+/// The call_command::incarnation of a client that has not had a reply yet. No shard has it.
+inline constexpr std::uint64_t unknown_incarnation = 1;
 
 /// One message of a channel, the queue from one shard to another.
 struct channel_message {
@@ -500,6 +507,7 @@ struct call_reply {
   /// Not empty while the call waits for a worker: the key of its item. The leader holds such a
   /// reply, unless the call is_async.
   std::string pending_key{};
+  std::uint64_t incarnation = 0;  ///< the shard's, only if the call has named another one
 };
 
 struct published_event {

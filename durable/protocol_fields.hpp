@@ -98,8 +98,12 @@ void fields(auto& f, codec::is<call_reply> auto& m) {
   f("cursor", m.cursor);
   f("revision", m.revision);
   f("position", m.position);
-  if (!final_part(f, !m.pending_key.empty())) return;
+  if (!final_part(f, !m.pending_key.empty() || m.incarnation != 0)) return;
   f("pending_key", m.pending_key);
+  if (final_part(f, m.incarnation != 0)) {
+    f("incarnation", m.incarnation);
+    return f.require(m.incarnation != 0, "incarnation: must be left out if it is 0");
+  }
   f.require(!m.pending_key.empty(), "pending_key: must be left out if it is empty");
 }
 

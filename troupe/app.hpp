@@ -100,7 +100,8 @@ class app {
   }
 
   /// Sends the actor this message whenever a version becomes active, so its handler must be safe to
-  /// repeat. Use it to set the first timer of a recurring job.
+  /// repeat. Use it to set the first timer of a recurring job. With shard_per_tenant(), a key that
+  /// starts with the separator is for every tenant, also a new one: "/jobs" reaches "acme/jobs".
   template <class Actor, class Message>
   app& start(const std::string& key, const Message& message) {
     static_assert(durable::accepts<Actor, Message>,
@@ -124,6 +125,15 @@ class app {
   /// from shards() to 256. shards() is then only the count with which the app is created.
   app& shards_max(int count) {
     shards_max_ = count;
+    return *this;
+  }
+
+  /// Gives each tenant a Raft group of its own, in place of shards(). Every type then needs a
+  /// TROUPE_SHARD_SEPARATOR, and the part of a key before it names the tenant: `acme/orders` is in
+  /// the group `APP:acme`. Create and remove that group like any of a kind; a call never creates
+  /// it.
+  app& shard_per_tenant() {
+    has_tenants_ = true;
     return *this;
   }
 
@@ -170,6 +180,7 @@ class app {
   app_options options_;
   int shard_count_ = 1;
   std::optional<int> shards_max_;
+  bool has_tenants_ = false;
   std::vector<durable::actor_definition> actors_;
   std::vector<durable::effect_definition> effects_;
   std::vector<durable::schema_start> starts_;

@@ -78,6 +78,11 @@ class context {
   context& operator=(const context&) = delete;
 
   [[nodiscard]] const std::string& key() const { return backend_.key(); }
+  /// The part of key() before the type's shard separator, or all of it if it has none. Empty if the
+  /// type has no separator. With app::shard_per_tenant(), it is the key of the actor's group.
+  [[nodiscard]] std::string tenant() const {
+    return key().substr(0, key().find(actor_.shard_separator));
+  }
   /// Cluster time: the same on all replicas, and constant during the handler.
   [[nodiscard]] time_point now() const {
     return time_point(std::chrono::milliseconds(backend_.now_ms()));

@@ -79,6 +79,7 @@ class step_uncertain : public std::runtime_error {
 
 /// At most `max` effects with this name and key are in progress at once, across the whole app.
 /// With `per`, it is a rate instead: at most `max` of them begin within any period of that length.
+/// With app::shard_per_tenant(), each tenant has its own count.
 ///
 ///     w.effect(send_mail{to}, {.name = "mail", .max = 100, .key = tenant, .per = 1min});
 struct step_limit {

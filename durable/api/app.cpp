@@ -7,6 +7,7 @@
 #include "durable/effects/effect_attempt.hpp"
 #include "durable/encoding/schema_builder.hpp"
 #include "durable/encoding/value_reader.hpp"
+#include "durable/ownership.hpp"
 #include "durable/protocol.hpp"
 
 namespace troupe {
@@ -73,6 +74,16 @@ std::uint32_t checked_shard_count(const std::string& name, int count, int least)
                                 " to " + std::to_string(durable::shard_count_max));
   }
   return static_cast<std::uint32_t>(count);
+}
+
+void check_tenant_options(const std::string& name, bool has_shards) {
+  if (has_shards) {
+    throw std::invalid_argument(
+        "shard_per_tenant() takes the place of shards() and shards_max(); remove one of them");
+  }
+  if (!codec::is_valid_kind(name)) {
+    throw std::invalid_argument("with shard_per_tenant(), this name is reserved; choose another");
+  }
 }
 
 durable::schema schema_of_app(const durable::app_definition& app) {
@@ -153,6 +164,7 @@ outcome<std::shared_ptr<const durable::app_definition>> app::definition() const 
     if (shards_max_) {
       defined->shards_max = checked_shard_count("shards_max", *shards_max_, shard_count_);
     }
+    if (has_tenants_) check_tenant_options(name_, shard_count_ != 1 || shards_max_);
     defined->actors = index_definitions("actor type", actors_);
     defined->effects = index_definitions("effect", effects_);
     durable::require_listed_members(*defined);
@@ -160,10 +172,14 @@ outcome<std::shared_ptr<const durable::app_definition>> app::definition() const 
     defined->schema.workflow_retention_ms =
         static_cast<std::uint64_t>(options_.workflow_retention.count());
     defined->schema.starts = starts_;
+    defined->schema.has_tenants = has_tenants_;
     const auto size =
         durable::check_value_size("the schema", durable::encode_schema(defined->schema).size());
     if (size.code != error_code::ok) throw std::length_error(size.message);
-    const auto problem = durable::check_schema(defined->schema);
+    auto problem = durable::check_schema(defined->schema);
+    if (problem.code == error_code::ok && has_tenants_) {
+      problem = durable::check_tenant_schema(defined->schema);
+    }
     if (problem.code != error_code::ok) throw std::invalid_argument(problem.message);
     return {std::move(defined)};
   } catch (const std::logic_error& e) {

@@ -270,6 +270,11 @@ error check_compatible(const schema& stored, const schema& own, removals rule) {
                  "app " + own.app + ": " + difference + "; " + std::string(fix),
                  {}};
   };
+  if (own.has_tenants != stored.has_tenants) {
+    return failure("only " + (own.has_tenants ? own_name : stored_name) +
+                       " has shard_per_tenant(), which decides where actors are stored",
+                   "undo this change, or give the app another name");
+  }
   // The comparisons below would reject these two as well, but name only the marker.
   if (own.version > stored.version) {
     if (const auto name = first_marked_only_in(stored, own, "troupe_rules_8")) {

@@ -98,8 +98,9 @@ struct schema {
   std::uint64_t idempotency_key_ttl_ms = 86'400'000;
   std::uint64_t workflow_retention_ms = 604'800'000;  ///< likewise
   std::vector<schema_start> starts{};
+  bool has_tenants = false;  ///< see app::shard_per_tenant(); no version may change it
   TROUPE_FIELDS(schema, app, version, actors, effects, structs, idempotency_key_ttl_ms,
-                workflow_retention_ms, starts)
+                workflow_retention_ms, starts, has_tenants)
 };
 
 /// Equal schemas give equal bytes.

@@ -19,6 +19,7 @@
 #include "durable/shard/types/type_options.hpp"
 #include "durable/shard/types/worker_versions.hpp"
 #include "durable/workflow/live_schema.hpp"
+#include "groups/index_margin.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -33,6 +34,13 @@ std::string id_of_entry(std::string_view group, const command& entry, const lead
   return id;
 }
 
+/// Its IDs and positions start far from those of any earlier tenant of the name, so that no
+/// response or retry for that one fits. They stay small enough for a number in JSON.
+void begin_incarnation(shard_record& tenant, std::string_view entry_id) {
+  tenant.incarnation = tenant.status.position + (codec::checksum64(entry_id, "n") >> 16U);
+  tenant.status.next_id = tenant.status.position = tenant.forgotten_position = tenant.incarnation;
+}
+
 }  // namespace
 
 entry_run::entry_run(const app_definition& app, std::string_view group, const schema& active,
@@ -42,8 +50,8 @@ entry_run::entry_run(const app_definition& app, std::string_view group, const sc
       w_(w),
       stamp_(stamp),
       entry_id_(id_of_entry(group, entry, stamp)),
-      scope_{app,    active,    w.batch,      w.record,  w.limits,
-             w.mode, entry_id_, w.unrecorded, w.decoded, w.earlier},
+      scope_{app,       active,       w.batch,   w.record,  w.limits, w.mode,
+             entry_id_, w.unrecorded, w.decoded, w.earlier, nullptr,  w.tenant},
       work_(scope_, active, w, is_skipped),
       is_new_epoch_(starts_epoch(w.record, entry) || stamp.origin != w.record.status.origin) {
   auto& status = w.record.status;
@@ -54,6 +62,11 @@ entry_run::entry_run(const app_definition& app, std::string_view group, const sc
   // The processor of a worker app has only one version.
   status.version = app.has_workers ? active.version : entry.version;
   status.level = std::max(status.level, codec::applied_level());
+  // A restore or rescue of this tenant alone may have discarded requests whose responses still
+  // come. They must not pass for those of later requests.
+  if (!w.tenant.empty() && entry.index.value() >= w.record.last_index + groups::index_margin) {
+    status.next_id += (std::uint64_t{1} << 32U) + (codec::checksum64(entry_id_, "n") >> 28U);
+  }
   w.record.last_index = entry.index.value();
   w.record.last_term = entry.term.value();
 }
@@ -91,6 +104,15 @@ reply entry_run::operator()(const call_command& call) {
     problem = check_key("idempotency key", call.idempotency_key);
   }
   if (problem.code != error_code::ok) return failed_reply(std::move(problem));
+  if (call.incarnation != 0 && call.incarnation != w_.record.incarnation) {
+    if (w_.tenant.empty()) {
+      return failed_reply(error_code::invalid_argument, "incarnation: the app has no tenants");
+    }
+    // This entry writes nothing, so the position is still that of the one before.
+    return reply::ok(encode_reply(call_reply{.is_stale = true,
+                                             .position = w_.record.status.position - 1,
+                                             .incarnation = w_.record.incarnation}));
+  }
   // Before the message is checked: a newer schema may reject what has already run.
   call_record record(w_, call, w_.mode.has_workers ? &active_ : nullptr);
   if (auto repeated = record.find_reply()) return *std::move(repeated);
@@ -176,6 +198,7 @@ reply entry_run::operator()(const declare_command& declare) {
   if (w_.record.status.schema_version == 0) {
     w_.record.status.place = declare.place;
     w_.record.status.next_id = declare.place.count + declare.place.index;
+    if (!w_.tenant.empty()) begin_incarnation(w_.record, entry_id_);
   }
   if (activate_version(w_, declare)) {
     // The new version may have repaired the handler before which an actor is paused.
@@ -271,6 +294,23 @@ reply entry_run::operator()(const receive_command& batch) {
   work_.deliver_own_messages();
   finish_writing();
   return reply::ok(encode_reply(receive_reply{std::prev(next)->sequence}));
+}
+
+reply entry_run::receive(const command& entry, mailed_item mail) {
+  if (entry.is_returned) {
+    begin_writing();
+    work_.take_back(std::move(mail.item),
+                    {entry.return_code, std::string(entry.return_message), {}});
+  } else {
+    auto problem = check_mail(w_, mail);
+    if (problem.code != error_code::ok) return failed_reply(std::move(problem));
+    if (is_stray_response(w_.record, mail.item)) return reply::ok();
+    begin_writing();
+    work_.dispatch(mail.item);
+  }
+  work_.deliver_own_messages();
+  finish_writing();
+  return reply::ok();
 }
 
 reply entry_run::operator()(const acknowledge_command& acknowledge) {

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "durable/shard/handlers/work_run.hpp"
+#include "durable/shard/queues/tenant_mail.hpp"
 #include "durable/shard/storage/restore_mark.hpp"
 
 namespace troupe::durable {
@@ -46,6 +47,8 @@ class entry_run {
   reply operator()(const resolve_all_command& resolve);
   reply operator()(const control_command& control);
   reply operator()(const cancel_effect_command& cancel);
+  /// For an entry with a sender, which is another group of the app.
+  reply receive(const command& entry, mailed_item mail);
   /// At the end of a restore.
   reply pause_again(const operator_pauses& kept);
 

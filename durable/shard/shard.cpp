@@ -15,9 +15,9 @@
 #include "durable/shard/query_run.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/storage/cached_batch.hpp"
-#include "durable/shard/storage/decoded_actors.hpp"
 #include "durable/shard/storage/restore_mark.hpp"
 #include "durable/shard/storage/schema_conflict.hpp"
+#include "durable/shard/storage/tenant_memory.hpp"
 #include "durable/shard/types/removed_types.hpp"
 #include "durable/shard/types/result_check.hpp"
 #include "durable/shard/types/table_history.hpp"
@@ -174,6 +174,13 @@ raft::expected<schema, error> check_declared(const declare_command& declare, con
               "schema: is not that of version " + std::to_string(entry.version) + " of " + app,
               {}});
   }
+  if (declared->has_tenants &&
+      !codec::supports(codec::applied_level(), codec::feature::tenant_apps)) {
+    return raft::unexpected(
+        error{error_code::no_leader,
+              needs_level_message(codec::feature::tenant_apps, "shard_per_tenant()"),
+              {}});
+  }
   if (!codec::supports(codec::applied_level(), codec::feature::extended_types)) {
     if (const auto type = level_3_type_of(*declared)) {
       return raft::unexpected(error{
@@ -237,31 +244,74 @@ marked_entry read_marks(const command& entry) {
 
 }  // namespace
 
-struct shard::entry_memory {
-  entry_memory(const shard_limits& limits, std::uint32_t shard_count)
-      : cache(limits.cache_bytes_max / shard_count),
-        decoded(limits.decoded_bytes_max / shard_count) {}
+std::shared_ptr<tenant_memory> share_tenant_memory(const app_definition& app,
+                                                   const shard_limits& limits) {
+  return std::make_shared<tenant_memory>(limits.cache_bytes_max + limits.decoded_bytes_max,
+                                         hash_of_schema(encode_schema(app.schema)));
+}
 
-  shard_cache cache;
-  decoded_actors decoded;
+struct shard::entry_memory {
+  std::shared_ptr<entry_caches> caches;  ///< null before an entry needs them
   unrecorded_row_types unrecorded;
 };
 
 shard::shard(std::shared_ptr<const app_definition> app, listener on_commit, shard_limits limits,
              std::uint32_t index)
+    : shard(std::move(app), std::move(on_commit), limits, index, {}) {}
+
+shard::shard(std::shared_ptr<const app_definition> app, listener on_commit, shard_limits limits,
+             shard_tenant tenant)
+    : shard(std::move(app), std::move(on_commit), limits, 0, std::move(tenant)) {}
+
+shard::shard(std::shared_ptr<const app_definition> app, listener on_commit, shard_limits limits,
+             std::uint32_t index, shard_tenant tenant)
     : app_(std::move(app)),
       on_commit_(std::move(on_commit)),
       limits_(limits),
       place_{index, app_->shard_count},
-      group_(codec::shard_group_name(app_->name, index, app_->shard_count)),
-      history_(std::make_unique<table_history>(limits.history_bytes_max / app_->shard_count)),
-      memory_(std::make_shared<entry_memory>(limits, app_->shard_count)),
+      tenant_(std::move(tenant)),
+      group_(tenant_.name.empty() ? codec::shard_group_name(app_->name, index, app_->shard_count)
+                                  : tenant_group_name(app_->name, tenant_.name)),
+      history_(app_->has_workers
+                   ? std::make_unique<table_history>(limits.history_bytes_max / app_->shard_count)
+                   : nullptr),
+      memory_(std::make_shared<entry_memory>()),
       applied_(std::make_shared<checked_schema>(checked_schema{0, {app_, &app_->schema}, {}})),
       committed_(applied_) {}
 
-shard::~shard() = default;
+shard::~shard() {
+  drop_caches();
+}
+
+std::shared_ptr<shard::entry_memory> shard::memory_for_entry() {
+  auto& caches = memory_->caches;
+  if (!caches) caches = kept_caches_.lock();
+  if (!caches) {
+    caches = std::make_shared<entry_caches>(
+        limits_, tenant_.memory ? tenant_memory::parts : app_->shard_count);
+  }
+  return memory_;
+}
+
+void shard::drop_caches() {
+  if (const auto kept = std::exchange(kept_caches_, {}).lock()) tenant_.memory->drop(kept.get());
+}
+
+shard_write shard::begin_write(cached_batch& batch, entry_memory& memory) {
+  shard_write w{batch, limits_, batch.shard()};
+  w.unrecorded = &memory.unrecorded;
+  w.decoded = &memory.caches->decoded;
+  w.history = history_.get();
+  w.handler_clock = handler_clock_;
+  w.tenant = tenant_.name;
+  if (!applied_->is_of(w.record)) applied_ = schema_of(w.record, batch);
+  w.mode = shard_mode::of(std::max(w.record.status.level, codec::applied_level()),
+                          app_->has_workers, applied_->has_live_runs);
+  return w;
+}
 
 reply shard::apply(const command& entry, state_batch& rows) {
+  if (!entry.sender.empty()) return apply_mail(entry, rows);
   auto marked = read_marks(entry);
   const bool is_skipped = marked.is_skipped;
   auto sent = decode_command(marked.command);
@@ -276,16 +326,9 @@ reply shard::apply(const command& entry, state_batch& rows) {
   if (is_skipped && !runs_handlers(sent->command)) {
     return reply::refused("an operator skipped this command");
   }
-  const auto memory = memory_;  // see entry_memory
-  cached_batch batch(rows, memory->cache, entry.index);
-  shard_write w{batch, limits_, batch.shard()};
-  w.unrecorded = &memory->unrecorded;
-  w.decoded = &memory->decoded;
-  w.history = history_.get();
-  w.handler_clock = handler_clock_;
-  if (!applied_->is_of(w.record)) applied_ = schema_of(w.record, batch);
-  w.mode = shard_mode::of(std::max(w.record.status.level, codec::applied_level()),
-                          app_->has_workers, applied_->has_live_runs);
+  const auto memory = memory_for_entry();
+  cached_batch batch(rows, memory->caches->stored, entry.index);
+  auto w = begin_write(batch, *memory);
   // Before the conflict, which a restore may be meant to end.
   const auto* const restore = std::get_if<restore_command>(&sent->command);
   if (restore != nullptr && (place_.count > 1 || restore->mark.is_resharding ||
@@ -345,7 +388,41 @@ reply shard::apply(const command& entry, state_batch& rows) {
   entry_run current(*app_, group_, *active, w, entry, sent->stamp, is_skipped);
   current.set_aside(std::move(marked.set_aside));
   auto response = std::visit(current, sent->command);
-  if (!response.success || !current.has_written()) return response;
+  if (response.success && current.has_written()) end_write(w, batch);
+  return response;
+}
+
+reply shard::apply_mail(const command& entry, state_batch& rows) {
+  // First, because any other group can send any bytes, which include the marks of an operator.
+  if (tenant_.name.empty() || tenant_in_group_name(app_->name, entry.sender).empty()) {
+    return reply::refused(group_ + " takes messages only from the tenants of its own app");
+  }
+  auto marked = read_marks(entry);
+  auto mail = decode_mail(marked.command);
+  if (!mail) return failed_reply(std::move(mail).error());
+  const auto memory = memory_for_entry();
+  cached_batch batch(rows, memory->caches->stored, entry.index);
+  auto w = begin_write(batch, *memory);
+  if (applied_->conflict.code != error_code::ok) throw schema_conflict(applied_->conflict.message);
+  const auto active = applied_->active;
+  w.active = active.get();
+  w.earlier = applied_->earlier.get();
+  w.program = &app_->schema;
+  const leader_stamp stamp{static_cast<std::uint64_t>(entry.time.time_since_epoch().count()),
+                           entry.lineage};
+  // With any other code, the engine would return the message instead of delivering it again.
+  auto stopped = check_running(*app_, w, {stamp, deliver_command{}});
+  if (stopped.code != error_code::ok) {
+    return failed_reply(error_code::no_leader, std::move(stopped.message));
+  }
+  entry_run current(*app_, group_, *active, w, entry, stamp, marked.is_skipped);
+  current.set_aside(std::move(marked.set_aside));
+  auto response = current.receive(entry, *std::move(mail));
+  if (response.success && current.has_written()) end_write(w, batch);
+  return response;
+}
+
+void shard::end_write(shard_write& w, cached_batch& batch) {
   if (!applied_->is_of(w.record)) applied_ = schema_of(w.record, batch);
   has_written_ = true;
   uncommitted_.status = w.record.status;
@@ -366,7 +443,6 @@ reply shard::apply(const command& entry, state_batch& rows) {
     std::ranges::move(w.summary.turns.runs, std::back_inserter(turns.runs));
   }
   batch.keep(w.record);  // last, because an exception undoes the entry
-  return response;
 }
 
 reply shard::query(std::string_view request, const state_view& view) const {
@@ -395,6 +471,7 @@ reply shard::query(std::string_view request, const state_view& view) const {
   run_scope scope{*app_, *current->active, view, record, limits_, mode};
   scope.earlier = current->earlier.get();
   scope.history = history_.get();
+  scope.tenant = tenant_.name;
   return run_query(scope, *current->active, *sent);
 }
 
@@ -428,7 +505,8 @@ bool shard::query_may_scan(std::string_view request) const {
 
 void shard::loaded(const state_view& view) {
   // Also because a repaired replica may have other actors under the same shard row.
-  memory_ = std::make_shared<entry_memory>(limits_, app_->shard_count);
+  memory_ = std::make_shared<entry_memory>();
+  drop_caches();
   const auto record = load_record(view);
   uncommitted_ = {.status = record.status, .is_reloaded = true};
   has_written_ = true;
@@ -437,6 +515,10 @@ void shard::loaded(const state_view& view) {
 }
 
 void shard::committed() {
+  if (tenant_.memory && memory_->caches) {
+    kept_caches_ = memory_->caches;
+    tenant_.memory->keep(std::move(memory_->caches));
+  }
   if (!std::exchange(has_written_, false)) return;
   publish(applied_);
   auto summary = std::exchange(uncommitted_, {});
@@ -448,8 +530,10 @@ void shard::committed() {
   summary.version.has_live_runs = applied_->has_live_runs;
   summary.version.described = applied_->earlier ? applied_->earlier : applied_->active;
   summary.status.unrecorded = memory_->unrecorded.first();
-  // The next batch is likely to be as large.
-  uncommitted_.handlers.reserve(std::min(summary.handlers.size(), reserved_reports_max));
+  // The next batch is likely to be as large, but most tenants will be idle.
+  if (tenant_.name.empty()) {
+    uncommitted_.handlers.reserve(std::min(summary.handlers.size(), reserved_reports_max));
+  }
   if (on_commit_) on_commit_(summary);
 }
 
@@ -482,7 +566,11 @@ std::shared_ptr<const shard::checked_schema> shard::schema_of(const shard_record
     if (!found) throw std::runtime_error("the stored schema is corrupt: " + found.error().message);
     return std::make_shared<const schema>(*std::move(found));
   };
-  const auto stored = decode(view.get(row_key(row_kind::schema)).value_or(""));
+  const auto& shared = tenant_.memory;
+  const bool is_own = shared && shared->program_hash() == record.schema_hash;
+  auto stored = is_own ? std::shared_ptr<const schema>(app_, &app_->schema)
+                       : decode(view.get(row_key(row_kind::schema)).value_or(""));
+  if (shared && !is_own) stored = shared->share(record.schema_hash, std::move(stored));
   const auto earlier = view.get(row_key(row_kind::earlier_schema));
   return std::make_shared<checked_schema>(
       checked_schema{record.schema_hash, stored, conflict_with(*stored, record.status.place),
@@ -502,7 +590,8 @@ bool shard::checked_schema::is_of(const shard_record& record) const {
 
 error shard::conflict_with(const schema& declared, const shard_place& place) const {
   if (place == place_) {
-    return app_->has_workers ? error{} : check_compatible(declared, app_->schema);
+    const bool needs_check = !app_->has_workers && &declared != &app_->schema;
+    return needs_check ? check_compatible(declared, app_->schema) : error{};
   }
   const auto describe = [](const shard_place& one) {
     return "shard " + std::to_string(one.index) + " of " + std::to_string(one.count);

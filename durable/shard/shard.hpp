@@ -19,8 +19,23 @@
 
 namespace troupe::durable {
 
+class cached_batch;
+struct entry_caches;
 struct shard_record;
+struct shard_write;
 class table_history;
+class tenant_memory;
+
+/// Whose shard it is, in an app with a group for each tenant.
+struct shard_tenant {
+  std::string name{};  ///< the key of its group
+  /// From share_tenant_memory(). If it is null, this shard has the budget of the whole app.
+  std::shared_ptr<tenant_memory> memory{};
+};
+
+/// The caches that a node's tenants of this app share. Those that were used least recently go.
+std::shared_ptr<tenant_memory> share_tenant_memory(const app_definition& app,
+                                                   const shard_limits& limits = {});
 
 /// A subclass may add the leadership hooks, which this class does not use.
 class shard : public processor {
@@ -31,6 +46,10 @@ class shard : public processor {
   /// `index` is below the app's shard count.
   explicit shard(std::shared_ptr<const app_definition> app, listener on_commit = {},
                  shard_limits limits = {}, std::uint32_t index = 0);
+  /// For an app that has_tenants(). It is shard 0 of 1. Another tenant's message needs
+  /// command::time and command::lineage, in place of a stamp.
+  shard(std::shared_ptr<const app_definition> app, listener on_commit, shard_limits limits,
+        shard_tenant tenant);
   ~shard() override;
 
   [[nodiscard]] std::string group() const override { return group_; }
@@ -71,10 +90,20 @@ class shard : public processor {
     [[nodiscard]] bool is_of(const shard_record& record) const;
   };
 
+  shard(std::shared_ptr<const app_definition> app, listener on_commit, shard_limits limits,
+        std::uint32_t index, shard_tenant tenant);
+
   /// What entries keep in memory. loaded() replaces it, because a handler that was abandoned
   /// (actors/applying/handler_call.hpp) may still use the old one.
   struct entry_memory;
 
+  reply apply_mail(const command& entry, state_batch& rows);
+  /// Also finds the caches again, or starts new ones.
+  [[nodiscard]] std::shared_ptr<entry_memory> memory_for_entry();
+  [[nodiscard]] shard_write begin_write(cached_batch& batch, entry_memory& memory);
+  /// After an entry that has written.
+  void end_write(shard_write& w, cached_batch& batch);
+  void drop_caches();
   [[nodiscard]] std::shared_ptr<const checked_schema> schema_of(const shard_record& record,
                                                                 const state_view& view) const;
   [[nodiscard]] shard_record load_record(const state_view& view) const;
@@ -86,11 +115,13 @@ class shard : public processor {
   const listener on_commit_;
   const shard_limits limits_;
   const shard_place place_;
+  const shard_tenant tenant_;
   const std::string group_;
-  const std::unique_ptr<table_history> history_;
+  const std::unique_ptr<table_history> history_;  ///< only in a worker app
   std::function<std::uint64_t()> query_clock_;
   std::uint64_t (*handler_clock_)() = nullptr;
   std::shared_ptr<entry_memory> memory_;
+  std::weak_ptr<entry_caches> kept_caches_;  ///< by the tenant_memory, between commits
   commit_summary uncommitted_;
   bool has_written_ = false;                       ///< since the last commit
   std::shared_ptr<const checked_schema> applied_;  ///< as of the last entry

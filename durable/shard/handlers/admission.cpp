@@ -7,6 +7,7 @@
 #include "durable/protocol_fields.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/channels.hpp"
+#include "durable/shard/queues/tenant_mail.hpp"
 #include "durable/shard/queues/work_queues.hpp"
 
 namespace troupe::durable {
@@ -62,7 +63,18 @@ std::string actor_text(const actor_address& actor) {
   return "actor " + actor.type + '/' + actor.key;
 }
 
+error full_tenant_queue(const std::string& group) {
+  return {error_code::overloaded,
+          "too many messages are waiting for " + group + ", or this tenant is being removed",
+          {}};
+}
+
 error check_receiver(shard_write& w, const actor_address& receiver) {
+  if (w.is_foreign(receiver)) {
+    // Without a group, the message comes back at once.
+    const auto group = group_of(w, receiver);
+    return !group || w.batch.can_send(*group) ? error{} : full_tenant_queue(*group);
+  }
   const auto& status = w.record.status;
   const auto to = w.shard_of(receiver);
   if (to != status.place.index) {
@@ -117,8 +129,9 @@ error check_letters_of_shard(const shard_write& w, const actor_address& actor, b
   const auto limit = w.limits.dead_letter_bytes_max;
   if (!has_letters_above(w, limit)) return {};
   if (may_repair && dead_letter_bytes_of(w, actor) != 0) return {};
-  return over_limit("shard " + std::to_string(w.record.status.place.index), limit,
-                    unresolved_letters);
+  return over_limit(w.tenant.empty() ? "shard " + std::to_string(w.record.status.place.index)
+                                     : "tenant " + std::string(w.tenant),
+                    limit, unresolved_letters);
 }
 
 }  // namespace
@@ -209,12 +222,30 @@ pause_reason reason_to_wait(shard_write& w, const handler_run& run, const work_i
   return adds_work && is_shard_full(w) ? pause_reason::shard_full : pause_reason::none;
 }
 
-std::string_view end_of_pause(const backlog& paused, const shard_limits& limits) {
+error check_tenant_queues(const shard_write& w, const handler_run& run, const work_item& item) {
+  for (const auto& message : run.messages()) {
+    if (message.kind == work_kind::response || !w.is_foreign(message.actor)) continue;
+    const auto group = group_of(w, message.actor);
+    if (!group || w.batch.has_spare_room(*group)) continue;
+    // Two tenants that waited to answer each other could never drain their inboxes. As for a
+    // response, the engine bounds this queue by taking no more from that tenant.
+    const bool is_answer = w.is_foreign(item.sender) &&
+                           tenant_of(*w.active, item.sender) == tenant_of(*w.active, message.actor);
+    if (!is_answer) return full_tenant_queue(*group);
+  }
+  return {};
+}
+
+std::string_view end_of_pause(const backlog& paused, const shard_limits& limits, bool has_tenants) {
   if (paused.pause == pause_reason::shard_full) return "the shard holds less work";
   if (paused.pause == pause_reason::exception) return "its next handler no longer throws";
   if (std::max(paused.message_bytes, paused.response_bytes) > limits.message_bytes_hard ||
       paused.effect_bytes > limits.effect_bytes_hard) {
     return "fewer of its messages and effects are waiting";
+  }
+  if (has_tenants) {
+    return "the tenant to which it sends has taken more of its messages, or the shard has stored "
+           "the schema of a new type";
   }
   return "the shard has stored the schema of a new type to which it sends";
 }

@@ -24,8 +24,12 @@ namespace troupe::durable {
 [[nodiscard]] pause_reason reason_to_wait(shard_write& w, const handler_run& run,
                                           const work_item& item, std::uint64_t response_bytes,
                                           bool is_in_inbox);
+/// Likewise, if it sends to another tenant whose queue is full. Error: overloaded.
+[[nodiscard]] error check_tenant_queues(const shard_write& w, const handler_run& run,
+                                        const work_item& item);
 /// What ends a pause for such a reason, as the rest of a sentence after "until".
-[[nodiscard]] std::string_view end_of_pause(const backlog& paused, const shard_limits& limits = {});
+[[nodiscard]] std::string_view end_of_pause(const backlog& paused, const shard_limits& limits = {},
+                                            bool has_tenants = false);
 
 /// Level 2 has no inboxes, and its limits apply to the shard's queues: one for effects, and one for
 /// the messages to each shard. A handler that adds to a full one fails. Error: too_large.

@@ -509,6 +509,7 @@ error check_address(const schema& active, const actor_address& actor) {
 error check_own_address(const run_scope& scope, const schema& active, const actor_address& actor) {
   auto problem = check_address(active, actor);
   if (problem.code != error_code::ok) return problem;
+  if (!scope.tenant.empty()) return check_tenant(active, actor, scope.tenant);
   return check_owner(active, actor, scope.shard.status.place);
 }
 

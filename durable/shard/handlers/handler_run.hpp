@@ -35,6 +35,7 @@ struct run_scope {
   /// Null unless a worker app has gone back; see worker_versions.hpp.
   const schema* earlier = nullptr;
   const table_history* history = nullptr;  ///< only in a query
+  std::string_view tenant{};               ///< see shard_write
 
   /// The schema of the handlers that run.
   [[nodiscard]] const schema& running() const { return earlier != nullptr ? *earlier : active; }

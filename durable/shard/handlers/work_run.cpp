@@ -61,18 +61,12 @@ bool continues_step(const work_item& item) {
 
 work_item response_to_request(const work_item& request, const std::string& name,
                               std::uint64_t now_ms, run_result result, std::string trace) {
-  return {.kind = work_kind::response,
-          .id = request.id,
-          .time_ms = now_ms,
-          .actor = request.sender,
-          .sender = request.actor,
-          .name = name,
-          .payload = std::move(result.response),
-          // Without its reason, which a queue would not store.
-          .failure = {result.failure.code, std::move(result.failure.message), {}},
-          .timer_name = request.timer_name,
-          .trace = std::move(trace),
-          .tag = request.tag};
+  auto response = empty_response(request, name, now_ms);
+  response.payload = std::move(result.response);
+  // Without its reason, which a queue would not store.
+  response.failure = {result.failure.code, std::move(result.failure.message), {}};
+  response.trace = std::move(trace);
+  return response;
 }
 
 run_result failed_with(error why) {
@@ -93,7 +87,7 @@ work_run::work_run(const run_scope& scope, const schema& active, shard_write& w,
       active_(active),
       w_(w),
       is_skipped_(is_skipped),
-      messages_(w),
+      messages_(w, [&scope](const auto& request) { return response_name_for(scope.app, request); }),
       clock_ms_(w.handler_clock == nullptr ? 0 : w.handler_clock()) {}
 
 bool work_run::has_budget() const {
@@ -260,7 +254,10 @@ raft::expected<run_result, pause_reason> work_run::run_item(const work_item& ite
     auto full = admit_at_level_2(w_, run, item, result.response.size());
     if (full.code != error_code::ok) result = failed_with(std::move(full));
   } else if (result.how == handler_report::result::returned) {
-    const auto reason = reason_to_wait(w_, run, item, result.response.size(), is_in_inbox);
+    full_queue_ = check_tenant_queues(w_, run, item);
+    const auto reason = full_queue_.code != error_code::ok
+                            ? pause_reason::own_sends
+                            : reason_to_wait(w_, run, item, result.response.size(), is_in_inbox);
     if (reason != pause_reason::none) {
       written_bytes_ += run.written_bytes();  // it has taken the time all the same
       return raft::unexpected(reason);
@@ -411,6 +408,9 @@ void work_run::run_turn(const actor_address& actor) {
       return;
     } else if (const auto reason = try_first_in_inbox(first); reason != pause_reason::none) {
       if (reason == pause_reason::exception) return retry_first_item(w_, first, thrown_);
+      if (reason == pause_reason::own_sends && full_queue_.code != error_code::ok) {
+        return await_queue(w_, first, full_queue_);
+      }
       return set_pause(w_, actor, reason);
     }
     ++rows_;

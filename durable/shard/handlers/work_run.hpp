@@ -28,6 +28,10 @@ class work_run {
   void dispatch(const work_item& item);
   /// Queues a message behind those that the entry has sent.
   void send(work_item message) { messages_.push(std::move(message)); }
+  /// For an item that another tenant has returned.
+  void take_back(work_item item, error why) {
+    messages_.take_back(std::move(item), std::move(why));
+  }
   /// Handles the messages that this entry has sent.
   void deliver_own_messages();
   /// Handles work that earlier entries have left.
@@ -125,7 +129,8 @@ class work_run {
   const bool is_skipped_;
   outbox messages_;
   worker_result worker_;
-  error thrown_;                  ///< after pause_reason::exception
+  error thrown_;      ///< after pause_reason::exception
+  error full_queue_;  ///< after pause_reason::own_sends, if another tenant's queue is the cause
   std::uint64_t clock_ms_;        ///< the last reading of shard_write::handler_clock
   std::uint64_t elapsed_ms_ = 0;  ///< in the last handler
 

@@ -89,7 +89,8 @@ void add_charge(shard_write& w, const work_item& item, std::int64_t sign) {
   }
   // Not the responder: one requester that takes no responses would then stop it for all others.
   const auto& payer = item.kind < work_kind::response ? item.sender : item.actor;
-  if (payer.type.empty()) return;  // a start message
+  if (payer.type.empty()) return;   // a start message
+  if (w.is_foreign(payer)) return;  // a tenant that is removed could never refund it
   add_charge(w, payer, item.kind, sign * static_cast<std::int64_t>(size_of(item)));
 }
 

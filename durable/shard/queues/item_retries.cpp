@@ -14,6 +14,18 @@ namespace {
 
 constexpr std::uint64_t shortest_ms = 100;
 constexpr std::uint64_t longest_ms = 60'000;
+constexpr std::uint64_t longest_queue_wait_ms = 5'000;
+
+void schedule_retry(shard_write& w, const work_item& first, pause_reason reason) {
+  w.batch.put(first_inbox_key(backlog_of(w, first.actor)), encode_fields(first));
+  set_pause(w, first.actor, reason);
+  add_delayed(w, {.kind = work_kind::timer,
+                  .id = w.take_id(),
+                  .time_ms = first.failed_ms,
+                  .actor = first.actor,
+                  .sender = first.actor,
+                  .name = "(retry)"});
+}
 
 }  // namespace
 
@@ -30,14 +42,16 @@ void retry_first_item(shard_write& w, work_item first, error thrown) {
     first.reason = std::move(thrown);
     first.time_ms = std::min(first.time_ms, w.now_ms());  // so that it ages after a reset
   }
-  w.batch.put(first_inbox_key(backlog_of(w, first.actor)), encode_fields(first));
-  set_pause(w, first.actor, is_reported ? pause_reason::exception : pause_reason::none);
-  add_delayed(w, {.kind = work_kind::timer,
-                  .id = w.take_id(),
-                  .time_ms = first.failed_ms,
-                  .actor = first.actor,
-                  .sender = first.actor,
-                  .name = "(retry)"});
+  schedule_retry(w, first, is_reported ? pause_reason::exception : pause_reason::none);
+}
+
+void await_queue(shard_write& w, work_item first, error full) {
+  const auto& own = backlog_of(w, first.actor);
+  const auto since_ms = own.pause == pause_reason::own_sends ? own.paused_ms : w.now_ms();
+  const auto waited_ms = w.now_ms() - std::min(w.now_ms(), since_ms);
+  first.failed_ms = w.now_ms() + std::clamp(waited_ms, shortest_ms, longest_queue_wait_ms);
+  first.reason = std::move(full);
+  schedule_retry(w, first, pause_reason::own_sends);
 }
 
 void note_worker_retry(shard_write& w, const actor_address& actor, const error& thrown) {

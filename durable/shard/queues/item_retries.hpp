@@ -13,6 +13,9 @@ namespace troupe::durable {
 /// The pause is as long as the item's age, from 100 ms to a minute, so it doubles each time.
 /// Jitter changes it by up to half, within those bounds.
 void retry_first_item(shard_write& w, work_item first, error thrown);
+/// Likewise while the queue for another tenant is full, which no entry of the shard ends. The pause
+/// is as long as the actor has waited, from 100 ms to 5 s.
+void await_queue(shard_write& w, work_item first, error full);
 /// For a worker's retry of the actor's first item. `thrown` is empty if the handler has asked for
 /// it. Needs level 8.
 void note_worker_retry(shard_write& w, const actor_address& actor, const error& thrown);

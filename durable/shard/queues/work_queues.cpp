@@ -5,6 +5,7 @@
 #include "codec/feature.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/channels.hpp"
+#include "durable/shard/queues/tenant_mail.hpp"
 
 namespace troupe::durable {
 
@@ -48,13 +49,32 @@ void index_dead_letters(shard_write& w) {
 
 }  // namespace
 
-outbox::outbox(shard_write& w) : w_(w), stored_(messages_of_level_2(w.record.status)) {}
+outbox::outbox(shard_write& w, response_namer response_name)
+    : w_(w),
+      response_name_(std::move(response_name)),
+      stored_(messages_of_level_2(w.record.status)) {}
 
 void outbox::push(work_item message) {
+  if (w_.is_foreign(message.actor)) {
+    auto why = send_mail(w_, message);
+    if (why.code != error_code::ok) take_back(std::move(message), std::move(why));
+    return;
+  }
   const auto to = w_.shard_of(message.actor);
   if (to != w_.record.status.place.index) return add_outgoing(w_, to, std::move(message));
   add_to(w_.record.status.messages, size_of(message));
   unstored_.push_back(std::move(message));
+}
+
+void outbox::take_back(work_item unsent, error why) {
+  why = as_final({why.code, std::move(why.message), {}});
+  // The requester has gone with its tenant.
+  if (unsent.kind == work_kind::response && why.code == error_code::unknown_group) return;
+  const auto* const name = unsent.kind == work_kind::request ? response_name_(unsent) : nullptr;
+  if (name == nullptr) return add_dead_letter(w_, std::move(unsent), std::move(why), true);
+  auto response = empty_response(unsent, *name, w_.now_ms());
+  response.failure = std::move(why);
+  push(std::move(response));
 }
 
 work_item outbox::pop() {
@@ -90,6 +110,18 @@ void outbox::store() {
                  encode_fields(message));
   }
   unstored_.clear();
+}
+
+work_item empty_response(const work_item& request, const std::string& name, std::uint64_t now_ms) {
+  return {.kind = work_kind::response,
+          .id = request.id,
+          .time_ms = now_ms,
+          .actor = request.sender,
+          .sender = request.actor,
+          .name = name,
+          .timer_name = request.timer_name,
+          .trace = request.trace,
+          .tag = request.tag};
 }
 
 void add_undeclared_result(shard_write& w, const effect_result& result) {

@@ -4,7 +4,9 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <optional>
+#include <string>
 
 #include "durable/shard/storage/shard_write.hpp"
 
@@ -17,13 +19,20 @@ namespace troupe::durable {
 /// queue is not empty, because they must not overtake it.
 class outbox {
  public:
-  explicit outbox(shard_write& w);
+  /// The name of the handler for a request's response; null if there is none.
+  using response_namer = std::function<const std::string*(const work_item& request)>;
+
+  /// Only a tenant's shard needs `response_name`.
+  explicit outbox(shard_write& w, response_namer response_name = {});
 
   [[nodiscard]] bool empty() const { return stored_ == 0 && unstored_.empty(); }
   /// How many messages from earlier entries are left in the shard's queue.
   [[nodiscard]] std::uint64_t stored() const { return stored_; }
-  /// A message for another shard's actor goes to that channel instead.
+  /// A message for another shard's or tenant's actor goes to that channel instead.
   void push(work_item message);
+  /// For an item that another tenant has not taken. A request gets the error as its response, and a
+  /// message becomes a dead letter.
+  void take_back(work_item unsent, error why);
   /// The outbox must not be empty.
   work_item pop();
   /// Writes the remaining messages. Call it once, at the end of the entry.
@@ -31,10 +40,14 @@ class outbox {
 
  private:
   shard_write& w_;
+  const response_namer response_name_;
   std::uint64_t stored_;
   bool has_popped_ = false;
   std::deque<work_item> unstored_;
 };
+
+/// Without a value or an error.
+work_item empty_response(const work_item& request, const std::string& name, std::uint64_t now_ms);
 
 /// How an effect has ended.
 struct effect_result {

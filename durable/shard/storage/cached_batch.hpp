@@ -51,6 +51,18 @@ class cached_batch final : public state_batch, public persistence::discards_pref
   }
   void put(std::string_view key, std::string_view value) override;
   void erase(std::string_view key) override;
+  void send(std::string_view group, std::string_view command) override {
+    stored_.send(group, command);
+  }
+  void send_owed(std::string_view group, std::string_view command) override {
+    stored_.send_owed(group, command);
+  }
+  [[nodiscard]] bool can_send(std::string_view group) const override {
+    return stored_.can_send(group);
+  }
+  [[nodiscard]] bool has_spare_room(std::string_view group) const override {
+    return stored_.has_spare_room(group);
+  }
   /// Only for rows that are never cached.
   void discard(std::string_view prefix) override { persistence::discard_prefix(stored_, prefix); }
   [[nodiscard]] persistence::status read_status() const override { return stored_.read_status(); }

@@ -27,6 +27,7 @@ class decoded_actors {
   /// this state.
   actor_object take(const actor_address& actor, std::string_view state);
   void keep(const actor_address& actor, std::string_view state, decoded_actor decoded);
+  [[nodiscard]] std::size_t bytes() const { return bytes_; }
 
  private:
   struct kept_actor {

@@ -112,6 +112,8 @@ struct shard_record {
   std::uint64_t next_idle_ms = never_ms;
   std::vector<key_period> key_periods{};  ///< by end_ms
   std::uint64_t reset_epoch = 0;          ///< the one that the last reset_time_command began
+  /// Only in a tenant's shard: a random number, at which its IDs and positions began.
+  std::uint64_t incarnation = 0;
 };
 
 void fields(auto& f, codec::is<shard_record> auto& m) {
@@ -132,13 +134,15 @@ void fields(auto& f, codec::is<shard_record> auto& m) {
   f("first_garbage", m.first_garbage);
   f("garbage", m.garbage);
   fields_from_place(f, m.status);
-  if (!final_part(f, m.has_options || !m.key_periods.empty() || m.reset_epoch != 0)) return;
+  const bool has_last_fields = m.reset_epoch != 0 || m.incarnation != 0;
+  if (!final_part(f, m.has_options || !m.key_periods.empty() || has_last_fields)) return;
   f("has_options", m.has_options);
   f("is_filling", m.is_filling);
   f("next_idle_ms", m.next_idle_ms);
-  if (!final_part(f, !m.key_periods.empty() || m.reset_epoch != 0)) return;
+  if (!final_part(f, !m.key_periods.empty() || has_last_fields)) return;
   f("key_periods", m.key_periods, codec::as::list{UINT32_MAX, "key period", codec::as::tuple{4}});
-  if (final_part(f, m.reset_epoch != 0)) f("reset_epoch", m.reset_epoch);
+  if (final_part(f, has_last_fields)) f("reset_epoch", m.reset_epoch);
+  if (final_part(f, m.incarnation != 0)) f("incarnation", m.incarnation);
 }
 
 /// The values are stored: never renumber them.

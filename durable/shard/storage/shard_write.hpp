@@ -52,11 +52,12 @@ struct shard_write {
   decoded_actors* decoded = nullptr;           ///< likewise
   std::uint64_t (*handler_clock)() = nullptr;  ///< only for handler_report::elapsed_ms
   shard_mode mode{};
-  std::string_view entry_id{};      ///< see run_scope
-  const schema* earlier = nullptr;  ///< likewise
-  const schema* active = nullptr;   ///< null in the key-value store
-  const schema* program = nullptr;  ///< this node's, which may be ahead of `active`
+  std::string_view entry_id{};       ///< see run_scope
+  const schema* earlier = nullptr;   ///< likewise
+  const schema* active = nullptr;    ///< null in the key-value store
+  const schema* program = nullptr;   ///< this node's, which may be ahead of `active`
   table_history* history = nullptr;  ///< this replica's
+  std::string_view tenant{};         ///< empty unless the app has a group for each
 
   [[nodiscard]] bool supports(codec::feature wanted) const { return mode.supports(wanted); }
   [[nodiscard]] std::uint64_t now_ms() const { return record.status.now_ms; }
@@ -65,6 +66,12 @@ struct shard_write {
     // Its work fails wherever it is, and its shard separator is no longer known.
     if (is_removed_type(mode, *active, actor.type)) return record.status.place.index;
     return durable::shard_of(*active, actor, record.status.place.count);
+  }
+  /// Whether its work goes to another group; see queues/tenant_mail.hpp.
+  [[nodiscard]] bool is_foreign(const actor_address& actor) const {
+    if (tenant.empty()) return false;
+    // Each tenant has its own limits, which are the only type without a separator.
+    return !separator_of(*active, actor.type).empty() && tenant_of(*active, actor) != tenant;
   }
   /// Whether shard_of() may be wrong for this type until a newer schema is stored. Nothing that
   /// names the type may be stored before.

@@ -222,8 +222,10 @@ std::vector<work_item> start_messages(shard_write& w, const schema& active) {
   const auto starts = earlier ? decode_schema(*earlier).value().starts : active.starts;
   std::vector<work_item> messages;
   for (const auto& start : starts) {
-    const actor_address actor{start.type, start.key};
-    if (w.shard_of(actor) != w.record.status.place.index) continue;
+    actor_address actor{start.type, start.key};
+    // A key that names no tenant is for each of them.
+    if (!w.tenant.empty() && tenant_of(active, actor).empty()) actor.key.insert(0, w.tenant);
+    if (w.is_foreign(actor) || w.shard_of(actor) != w.record.status.place.index) continue;
     if (!repeats) {
       auto key = row_key(row_kind::start, actor);
       append_sized(key, start.name);

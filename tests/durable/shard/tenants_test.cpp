@@ -1,0 +1,375 @@
+// The shards of an app with a group for each tenant.
+#include <catch2/catch.hpp>
+
+#include "durable/shard/queues/tenant_mail.hpp"
+#include "durable/shard/storage/tenant_memory.hpp"
+#include "groups/index_margin.hpp"
+#include "tests/durable/shard/tenant_app.hpp"
+
+namespace troupe::durable::tenant_test {
+namespace {
+
+struct loose {
+  TROUPE_FIELDS(loose)
+  using api = list<show>;
+  void on(context& /*c*/, show /*m*/) {}
+};
+
+struct dashed {
+  TROUPE_FIELDS(dashed)
+  TROUPE_SHARD_SEPARATOR("-")
+  using api = list<show>;
+  void on(context& /*c*/, show /*m*/) {}
+};
+
+std::string problem_of(const app& wrong) {
+  const auto defined = wrong.definition();
+  return defined ? "" : defined.error().message;
+}
+
+std::vector<int> only(error_code code) {
+  return {static_cast<int>(code)};
+}
+
+struct two_tenants : tenants {
+  explicit two_tenants(shard_limits limits = {}) : tenants(purse(), limits) {
+    create("acme");
+    create("zeta");
+  }
+  void control(const std::string& key, actor_action action) {
+    REQUIRE(apply(key.substr(0, key.find('/')), control_command{action, {"wallet", key}}).success);
+  }
+  [[nodiscard]] std::vector<work_item> dead_letters(const std::string& name) const {
+    return read<work_reply>(name, dead_letters_query{}).items;
+  }
+};
+
+}  // namespace
+
+TEST_CASE("shard_per_tenant() rejects an app whose keys cannot name tenants", "[tenants]") {
+  CHECK(problem_of(purse()).empty());
+  CHECK_THAT(problem_of(purse().actors<loose>()), Catch::Contains("TROUPE_SHARD_SEPARATOR"));
+  CHECK_THAT(problem_of(purse().actors<dashed>()), Catch::Contains("starts with '-'"));
+  CHECK_THAT(problem_of(purse().shards(2)), Catch::Contains("shards()"));
+  CHECK_THAT(problem_of(purse().shards_max(2)), Catch::Contains("shards_max()"));
+  CHECK_THAT(problem_of(purse().start<wallet>("a b/x", deposit{})), Catch::Contains("no tenant"));
+  CHECK_THAT(problem_of(app("cluster").actors<wallet>().shard_per_tenant()),
+             Catch::Contains("reserved"));
+}
+
+TEST_CASE("no version adds or removes shard_per_tenant()", "[tenants]") {
+  const auto hashed = app("purse").actors<wallet>().definition().value()->schema;
+  auto split = hashed;
+  split.has_tenants = true;
+  split.version = 2;
+  CHECK_THAT(check_compatible(hashed, split).message, Catch::Contains("shard_per_tenant()"));
+  CHECK_THAT(check_compatible(split, hashed).message, Catch::Contains("shard_per_tenant()"));
+}
+
+TEST_CASE("a tenant stores its schema only at level 8", "[tenants]") {
+  tenants app;
+  app.create("acme", false);
+  app.level = codec::group_level::level_7;
+  CHECK(app.declare("acme").code == error_code::no_leader);
+  app.level = codec::group_level::level_8;
+  CHECK(app.declare("acme").success);
+}
+
+TEST_CASE("a tenant rejects the keys of others, and those that name none", "[tenants]") {
+  two_tenants app;
+  for (const std::string key : {"zeta/a", "acme2/a", "/a", "a b/a"}) {
+    CHECK(app.apply("acme", tenants::call_of(key, deposit{1})).code ==
+          error_code::invalid_argument);
+    CHECK(app.query("acme", encode(poll_query{{"wallet", key}})).code ==
+          error_code::invalid_argument);
+  }
+  CHECK(app.call("acme", deposit{1}).success);
+  CHECK(app.call("acme/a/b", deposit{1}).success);
+  CHECK(app["acme/a/b"].tenant == "acme");
+}
+
+TEST_CASE("a request reaches another tenant at that one's time, and gets its response",
+          "[tenants]") {
+  two_tenants app;
+  app.call("acme/a", transfer{"acme/b", 1});
+  CHECK(app.all["acme"].queue.empty());
+  app.call("acme/a", transfer{"zeta/z", 30});
+  CHECK(app["acme/a"].pending.size() == 1);
+  app.settle(5000);
+  CHECK(app["zeta/z"].balance == 30);
+  CHECK(std::cmp_equal(app["zeta/z"].deposit_ms, app.now_ms));
+  CHECK(app["acme/a"].balance == -31);
+  CHECK(app["acme/a"].pending.empty());
+  CHECK(app.read<shard_status>("acme", status_query{}).backlogs.rows == 0);
+}
+
+TEST_CASE("a request for no tenant gets an error, with which it is refunded", "[tenants]") {
+  two_tenants app;
+  const auto [to, code] = GENERATE(Catch::Generators::table<std::string, error_code>(
+      {{"nobody/z", error_code::unknown_group}, {"no body/z", error_code::invalid_argument}}));
+  app.call("acme/a", transfer{to, 30});
+  app.settle();
+  CHECK(app["acme/a"].balance == 0);
+  CHECK(app["acme/a"].errors == only(code));
+  CHECK(app.dead_letters("acme").empty());
+}
+
+TEST_CASE("a returned message is a dead letter of its sender, which can be retried", "[tenants]") {
+  two_tenants app;
+  app.call("acme/a", donate{"later/z"});
+  app.settle();
+  const auto letters = app.dead_letters("acme");
+  REQUIRE(letters.size() == 1);
+  CHECK(letters[0].reason.code == error_code::unknown_group);
+  app.create("later");
+  CHECK(app.apply("acme", resolve_command{letters[0].dead_letter_id, true}).success);
+  app.settle();
+  CHECK(app["later/z"].balance == 1);
+  CHECK(app.dead_letters("acme").empty());
+}
+
+TEST_CASE("delayed messages and deadlines work across tenants", "[tenants]") {
+  two_tenants app;
+  app.call("acme/a", donate{"zeta/late", 3000});
+  app.control("zeta/z", actor_action::pause);
+  app.call("acme/a", hurry{"zeta/z", 2});
+  app.settle(2000);
+  CHECK(app["acme/a"].errors == only(error_code::outcome_unknown));
+  CHECK(app["zeta/late"].balance == 0);
+  app.control("zeta/z", actor_action::resume);
+  app.call("acme/b", hurry{"nobody/z", 2});
+  app.settle();
+  app.settle(2000);
+  CHECK(app["zeta/z"].balance == 2);
+  CHECK(app["zeta/late"].balance == 1);
+  CHECK(app["acme/a"].errors.size() == 1);
+  CHECK(app["acme/b"].errors == only(error_code::unknown_group));
+  for (const auto* name : {"acme", "zeta"}) {
+    CHECK(app.read<shard_status>(name, status_query{}).backlogs.rows == 0);
+  }
+}
+
+TEST_CASE("only another tenant of the same app can send a message", "[tenants]") {
+  two_tenants app;
+  app.call("acme/a", donate{"zeta/z"});
+  const auto mail = app.all["acme"].queue.at(0).data;
+  CHECK(app.apply_bytes("zeta", mail).code == error_code::invalid_argument);
+  for (const std::string sender : {"purse", "other:acme", "purses:acme"}) {
+    CHECK_FALSE(app.receive("zeta", sender, mail).success);
+  }
+  auto call = encode(tenants::call_of("zeta/z", deposit{1}));
+  set_stamp(call, {app.now_ms, 7});
+  CHECK(app.receive("zeta", "purse:acme", call).code == error_code::invalid_argument);
+  CHECK(app.receive("acme", "purse:zeta", mail).code == error_code::invalid_argument);
+  CHECK(app["zeta/z"].balance == 0);
+  CHECK(app.receive("zeta", "purse:acme", mail).success);
+  CHECK(app["zeta/z"].balance == 1);
+}
+
+TEST_CASE("a message waits for a tenant that is new, stopped or at an older version", "[tenants]") {
+  tenants app(purse({.version = 2}));
+  app.create("acme", false).version = 2;
+  REQUIRE(app.declare("acme").success);
+  auto& zeta = app.create("zeta", false);
+  zeta.version = 2;
+  app.call("acme/a", donate{"zeta/z"});
+  CHECK_FALSE(app.deliver("acme"));
+  REQUIRE(app.declare("zeta").success);
+  zeta.version = 1;
+  CHECK_FALSE(app.deliver("acme"));
+  zeta.version = 2;
+  zeta.lineage = 8;
+  CHECK_FALSE(app.deliver("acme"));
+  REQUIRE(app.apply("zeta", start_command{}).success);
+  CHECK(app.deliver("acme"));
+  CHECK(app["zeta/z"].balance == 1);
+}
+
+TEST_CASE("a stopped tenant keeps a return until it is started", "[tenants]") {
+  two_tenants app;
+  app.call("acme/a", transfer{"nobody/z", 30});
+  app.all["acme"].lineage = 8;
+  CHECK_FALSE(app.deliver("acme"));
+  app.apply("acme", start_command{});
+  app.settle();
+  CHECK(app["acme/a"].balance == 0);
+}
+
+TEST_CASE("a full queue rejects calls, and then pauses other handlers until it drains",
+          "[tenants]") {
+  two_tenants app;
+  app.full_queues["purse:zeta"] = 1;
+  CHECK(app.call("acme/a", transfer{"zeta/z", 30}).code == error_code::overloaded);
+  CHECK(app.call("acme/a", transfer{"acme/b", 30}).success);
+  app.call("acme/a", pledge{"zeta/z"});
+  app.settle(1000);
+  CHECK(app["zeta/z"].balance == 1);
+
+  app.full_queues["purse:zeta"] = 2;
+  app.call("acme/a", pledge{"zeta/z"});
+  for (int second = 0; second < 20; ++second) {
+    app.call("acme/a", deposit{});
+    app.settle(1000);
+  }
+  CHECK(app["zeta/z"].balance == 1);
+  CHECK(app.inspect("acme/a").backlog.value().pause == pause_reason::own_sends);
+  CHECK(app.read<shard_status>("acme", status_query{}).timers == 2);  // its own, and one retry
+  app.full_queues.clear();
+  app.settle(5000);
+  CHECK(app["zeta/z"].balance == 2);
+  CHECK_FALSE(app.inspect("acme/a").backlog);
+}
+
+TEST_CASE("a handler that answers another tenant never waits for its queue", "[tenants]") {
+  two_tenants app;
+  app.call("acme/a", transfer{"zeta/z", 30});
+  app.full_queues["purse:acme"] = 2;
+  const work_item asking{.actor = {"wallet", "zeta/z"},
+                         .sender = {"wallet", "acme/a"},
+                         .name = "donate",
+                         .payload = encode_value(donate{"acme/b"})};
+  app.all["acme"].queue.push_back({"purse:zeta", encode_mail(1, asking)});
+  app.settle();
+  CHECK(app["acme/a"].pending.empty());
+  CHECK(app["acme/b"].balance == 1);
+}
+
+TEST_CASE("a full inbox holds up the channel, and loses nothing", "[tenants]") {
+  two_tenants app({.message_bytes_hard = 1000});
+  app.control("zeta/z", actor_action::pause);
+  for (int n = 0; n < 30; ++n) app.call("acme/a", donate{"zeta/z"});
+  app.settle();
+  CHECK(app.inspect("zeta/z").backlog.value().inbox.bytes < 1200);
+  CHECK_FALSE(app.all["acme"].queue.empty());
+  app.control("zeta/z", actor_action::resume);
+  app.settle();
+  CHECK(app["zeta/z"].balance == 30);
+}
+
+TEST_CASE("a response for a removed tenant does not reach the next one", "[tenants]") {
+  two_tenants app;
+  app.control("zeta/z", actor_action::pause);
+  app.call("acme/a", transfer{"zeta/z", 30});
+  app.settle();
+  const bool is_created_again = GENERATE(false, true);
+  app.all.erase("acme");
+  if (is_created_again) {
+    app.create("acme");
+    app.control("acme/paused", actor_action::pause);
+    app.call("acme/a", transfer{"acme/paused", 7});
+  }
+  app.apply("zeta", control_command{actor_action::purge, {"wallet", "zeta/z"}});
+  app.settle();
+  CHECK(app.all["zeta"].queue.empty());
+  CHECK(app.dead_letters("zeta").empty());
+  if (!is_created_again) return;
+  CHECK(app["acme/a"].pending.size() == 1);
+  CHECK(app["acme/a"].errors.empty());
+}
+
+TEST_CASE("after a rollback, a tenant's requests do not get the responses of discarded ones",
+          "[tenants]") {
+  two_tenants app;
+  auto& acme = app.all["acme"];
+  const auto saved = acme.state.keys();
+  app.call("acme/a", transfer{"zeta/z", 30});
+  REQUIRE(app.deliver("acme"));
+  acme.state = persistence::memory_space(saved);
+  acme.index += groups::index_margin;
+  app.load("acme");
+  app.call("acme/a", transfer{"zeta/z", 7});
+  REQUIRE(app.deliver("zeta"));
+  CHECK(app["acme/a"].pending.size() == 1);
+  app.settle();
+  CHECK(app["acme/a"].pending.empty());
+}
+
+TEST_CASE("a reused name gets new lanes, cursors and effect keys", "[tenants]") {
+  tenants app;
+  std::set<std::string> effect_keys;
+  std::optional<call_reply> earlier;
+  for (std::size_t life = 0; life < 6; ++life) {
+    app.create("acme");
+    const auto called = decode_reply<call_reply>(app.call("acme/a", deposit{1}).data).value();
+    if (earlier) {
+      const poll_query poll{{"wallet", "acme/a"}, earlier->cursor};
+      CHECK(app.read<poll_reply>("acme", poll).is_expired);
+      auto retry = tenants::call_of("acme/a", deposit{1});
+      retry.id = {std::string(lane_bytes, 'l'), 1, earlier->position};
+      CHECK(decode_reply<call_reply>(app.apply("acme", retry).data).value().is_stale);
+    }
+    earlier = called;
+    app.apply("acme", call_command{{"errand", "acme/e"}, "start", encode_value(delegate{"audit"})});
+    app.settle();
+    effect_keys.insert(app.read<work_reply>("acme", effects_query{}).items.at(0).effect_key);
+  }
+  CHECK(effect_keys.size() == 6);
+}
+
+TEST_CASE("a run has a child in another tenant, and each tenant has its own limits", "[tenants]") {
+  two_tenants app;
+  const auto start = [&](const std::string& key, const std::string& child) {
+    app.apply(key.substr(0, 4),
+              call_command{{"errand", key}, "start", encode_value(delegate{child})});
+    app.settle();
+  };
+  start("acme/parent", "zeta/child");
+  CHECK(app["zeta/child"].balance == 5);
+  CHECK(app["acme/parent"].balance == 5);
+  for (const auto* key : {"acme/1", "acme/2", "zeta/1"}) start(key, "audit");
+  for (const auto* name : {"acme", "zeta"}) {
+    CHECK(app.read<shard_status>(name, status_query{}).effects.count == 1);
+    CHECK(app.dead_letters(name).empty());
+  }
+}
+
+TEST_CASE("a start message is for the tenant that it names, or for all", "[tenants]") {
+  tenants app(purse().start<wallet>("/each", deposit{1}).start<wallet>("zeta/one", deposit{2}));
+  app.create("acme");
+  app.create("zeta");
+  app.settle();
+  CHECK(app["acme/each"].balance == 1);
+  CHECK(app["zeta/each"].balance == 1);
+  CHECK(app["zeta/one"].balance == 2);
+}
+
+TEST_CASE("tenants share one budget for their caches, and one copy of a schema", "[tenants]") {
+  constexpr std::uint64_t budget = 32'768;
+  tenants app(purse(), {.cache_bytes_max = budget, .decoded_bytes_max = 0});
+  for (int round = 0; round < 3; ++round) {
+    for (int n = 0; n < 60; ++n) {
+      const auto name = std::to_string(n);
+      if (round == 0) app.create(name);
+      app.call(name + "/a", deposit{n});
+    }
+  }
+  CHECK(app.memory->bytes() > budget / 2);
+  CHECK(app.memory->bytes() <= budget);
+  CHECK(app["1/a"].balance == 3);
+  CHECK(app.all["1"].processor->active_schema().get() == &app.defined->schema);
+
+  app.defined = purse({.version = 2}).definition().value();
+  const auto before = std::exchange(app.memory, share_tenant_memory(*app.defined));
+  app.load("1");
+  app.load("2");
+  CHECK(app.all["1"].processor->active_schema()->version == 1);
+  CHECK(app.all["1"].processor->active_schema() == app.all["2"].processor->active_schema());
+  app.all.clear();
+  CHECK(before->bytes() == 0);
+}
+
+TEST_CASE("the bytes of a tenant's message, call and layout stay the same", "[tenants]") {
+  using namespace std::string_literals;
+  const work_item item{.id = 5, .actor = {"t", "b/1"}, .sender = {"t", "a/1"}, .name = "m"};
+  CHECK(encode_mail(2, item) ==
+        "\x01\x14\x02\x00\x05\x00\xa1t\xa3"
+        "b/1\xa1t\xa3"
+        "a/1\xa1m\xc4\x00\x00\xa0\xa0\xa0\x00\x00\x00\xa0\xc2"s);
+  CHECK(encode(call_command{.incarnation = 9}).ends_with("\x00\x00\xc4\x00\xc2\x09"s));
+  CHECK(encode_reply(call_reply{.position = 3, .incarnation = 9}).ends_with("\x03\xa0\x09"));
+  CHECK(encode_fields(shard_record{.incarnation = 9}).ends_with("\x90\x00\x09"s));
+  CHECK(describe_tenant_layout(purse().definition().value()->schema) ==
+        "tenants\nerrand\t/\ntroupe_limit\t\nwallet\t/\n");
+}
+
+}  // namespace troupe::durable::tenant_test
