@@ -39,6 +39,7 @@ class actors_of {
 
   /// Reads one page from all shards. Errors: invalid_argument, for a field that is not indexed or a
   /// value of another type; overloaded, while an index is being filled; those of a query.
+  /// With app::shard_per_tenant(), the filter's prefix must start with the name of one tenant.
   void find(const filter& wanted, std::function<void(outcome<page>)> done) const {
     app_->list(durable::type_of<Actor>(), wanted,
                [done = std::move(done)](outcome<durable::actors_reply> r) {

@@ -51,6 +51,7 @@ class ref {
   /// passes. A command takes effect at most once. Errors:
   ///   refused            the handler rejected the message or threw; nothing was changed
   ///   invalid_argument   the app has no such actor type, message or field, or the key is invalid
+  ///   unknown_group      the app or the key's tenant does not exist; see app::shard_per_tenant()
   ///   outcome_unknown    the command may have taken effect; see call_options::idempotency_key
   /// After any other error the command did not take effect.
   template <class Message>

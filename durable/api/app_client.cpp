@@ -2,6 +2,7 @@
 #include "durable/api/app_client.hpp"
 
 #include "actors/callback.hpp"
+#include "codec/group_name.hpp"
 #include "durable/api/define_actor.hpp"
 #include "durable/api/retries.hpp"
 #include "durable/api/shard_map.hpp"
@@ -24,13 +25,15 @@ class pending_call : public std::enable_shared_from_this<pending_call> {
         command_(std::move(command)),
         done_(std::move(done)) {
     if (has_lane()) id() = to_.lanes->begin(retries_.now());
+    assume_tenant();
   }
 
   void attempt() {
     propose_options options;
     options.timeout = retries_.begin_attempt();
-    to_.shard.propose(raft::bytes(encode(command_)), options,
-                      [self = shared_from_this()](const result& r) { self->attempted(r); });
+    const auto& shard = exact_shard_ ? *exact_shard_ : to_.shard;
+    shard.propose(raft::bytes(encode(command_)), options,
+                  [self = shared_from_this()](const result& r) { self->attempted(r); });
   }
 
  private:
@@ -38,12 +41,20 @@ class pending_call : public std::enable_shared_from_this<pending_call> {
     return std::get<call_command>(command_).idempotency_key.empty();
   }
   call_id& id() { return std::get<call_command>(command_).id; }
+  std::uint64_t& incarnation() { return std::get<call_command>(command_).incarnation; }
+
+  void assume_tenant() {
+    incarnation() = to_.tenants ? to_.lanes->incarnation() : 0;
+    has_reached_tenant_ = false;
+    exact_shard_.reset();
+  }
 
   void attempted(const result& r) {
     if (!r) return to_.may_be_wrong(r.error().code) ? check_shard(r.error()) : failed(r.error());
     auto reply = decode_reply<call_reply>(r->data.view());
     if (!reply) return give_up("the response is invalid: " + reply.error().message);
     to_.lanes->observe(*reply, retries_.now());
+    if (reply->incarnation != 0) return change_tenant(*reply);
     if (reply->is_stale) return renew(*reply);
     if (reply->failure.code != error_code::ok) return finish(raft::unexpected(reply->failure));
     finish(encoded_reading{std::move(reply->value), {to_string(reply->cursor)}});
@@ -68,9 +79,13 @@ class pending_call : public std::enable_shared_from_this<pending_call> {
       may_have_run_in_old_shard_ = true;
     }
     to_.separator = owner.separator;
+    to_.no_tenant = owner.no_tenant;
+    const bool had_tenants = std::exchange(to_.tenants, owner.tenants) != nullptr;
     // A wrong assumption can lead to the right shard.
-    if (owner.shard.name() == to_.shard.name()) return attempt();
-    to_ = std::move(owner);
+    const bool is_same = owner.shard.name() == to_.shard.name();
+    if (!is_same) to_ = std::move(owner);
+    if (!is_same || had_tenants != (to_.tenants != nullptr)) assume_tenant();
+    if (is_same) return attempt();
     // A resharding moves the lane with its reply, and the new shard can judge the old position.
     if (has_lane() && !may_have_run_in_old_shard_) {
       id() = to_.lanes->begin(retries_.now());
@@ -79,7 +94,23 @@ class pending_call : public std::enable_shared_from_this<pending_call> {
     attempt();
   }
 
+  /// The client has not called this tenant before, or it knew an earlier one of that name.
+  void change_tenant(const call_reply& stale) {
+    // An attempt with unknown_incarnation never runs, so losing one is harmless.
+    if (has_reached_tenant_ || (has_lost_attempt_ && incarnation() != unknown_incarnation)) {
+      return failed({error_code::unknown_group,
+                     to_.shard.name() + " was removed and created again during the call",
+                     {}});
+    }
+    has_reached_tenant_ = true;
+    has_lost_attempt_ = false;
+    incarnation() = stale.incarnation;
+    if (has_lane()) id().position = stale.position;
+    attempt();
+  }
+
   void renew(const call_reply& stale) {
+    has_reached_tenant_ = true;
     const bool is_first_contact = id().position == 0 && stale.position != 0;
     if (!call_lanes::renew(id(), stale, has_lost_attempt_)) {
       return give_up("an attempt was lost, and the app no longer has its result");
@@ -91,6 +122,10 @@ class pending_call : public std::enable_shared_from_this<pending_call> {
 
   void failed(const error& why) {
     has_lost_attempt_ = has_lost_attempt_ || why.code == error_code::outcome_unknown;
+    if (to_.tenants && !exact_shard_) {
+      const auto exact = codec::exact_name_quoted_in(why.message, to_.shard.name());
+      if (!exact.empty()) exact_shard_ = app_.sibling(std::string(exact));
+    }
     // With a lost attempt, it is worth waiting for capacity to learn the result.
     const bool may_help = is_transient(why.code) || (has_lost_attempt_ && is_full(why.code));
     if (may_help && retries_.schedule([self = shared_from_this()] { self->attempt(); })) return;
@@ -116,6 +151,8 @@ class pending_call : public std::enable_shared_from_this<pending_call> {
   shard_target to_;
   shard_command command_;
   reading_callback done_;
+  std::optional<group> exact_shard_;  ///< of a tenant, once an error has named it
+  bool has_reached_tenant_ = false;   ///< a reply to this call has confirmed its incarnation
   bool has_lost_attempt_ = false;
   /// Lasts, because the separator may be corrected only after the count.
   bool may_have_run_in_old_shard_ = false;

@@ -24,12 +24,13 @@ struct pending_list : std::enable_shared_from_this<pending_list> {
         done(std::move(then)) {}
 
   void attempt() {
-    const auto any = shards->find(app, {query.type, {}});
+    const auto any = shards->find_prefix(app, query.type, query.prefix);
     const query_options options{attempts.begin_attempt()};
     const raft::bytes request(encode(query));
     const actors::gather<gathered_pages> all(
         [self = shared_from_this(), any](gathered_pages p) { self->attempted(any, std::move(p)); });
     const auto add = [limit = query.limit](auto& pages, const result& r) { pages.add(r, limit); };
+    if (any.tenants) return any.shard.query(request, options, all.callback(add));
     for (std::uint32_t shard = 0; shard < any.shard_count; ++shard) {
       app.sibling(codec::shard_group_name(app.name(), shard, any.shard_count))
           .query(request, options, all.callback(add));

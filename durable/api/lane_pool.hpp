@@ -2,6 +2,7 @@
 // Independent of how calls are sent.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
@@ -23,7 +24,10 @@ class lane_pool {
   void observe(const call_reply& reply, std::chrono::milliseconds now) {
     const std::lock_guard lock(guard_);
     lanes_.observe(reply, latest(now));
+    if (reply.incarnation != 0) incarnation_ = reply.incarnation;
   }
+  /// For call_command::incarnation, if the shard is a tenant's.
+  [[nodiscard]] std::uint64_t incarnation() const { return incarnation_; }
   void end(call_id id) {
     const std::lock_guard lock(guard_);
     lanes_.end(std::move(id));
@@ -39,6 +43,7 @@ class lane_pool {
   std::mutex guard_;
   call_lanes lanes_;
   std::chrono::milliseconds latest_{0};
+  std::atomic<std::uint64_t> incarnation_{unknown_incarnation};
 };
 
 }  // namespace troupe::durable

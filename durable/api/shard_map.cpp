@@ -4,13 +4,24 @@
 #include <utility>
 
 #include "codec/group_name.hpp"
+#include "durable/encoding/value_reader.hpp"
 #include "durable/ownership.hpp"
 #include "groups/requests/shard_names.hpp"
 
 namespace troupe::durable {
 
 shard_target shard_map::find(const group& app, const actor_address& actor) {
+  return find(app, actor, false);
+}
+
+shard_target shard_map::find_prefix(const group& app, const std::string& type,
+                                    const std::string& prefix) {
+  return find(app, {type, prefix}, true);
+}
+
+shard_target shard_map::find(const group& app, const actor_address& actor, bool is_prefix) {
   std::unique_lock lock(guard_);
+  if (tenants_) return find_tenant(app, actor, is_prefix);
   const auto shard_count = static_cast<std::uint32_t>(lanes_.size());
   const auto known = separators_.find(actor.type);
   auto separator = known == separators_.end() ? std::string() : known->second;
@@ -20,6 +31,32 @@ shard_target shard_map::find(const group& app, const actor_address& actor) {
   lock.unlock();
   return {app.sibling(codec::shard_group_name(app.name(), shard, shard_count)), std::move(lanes),
           shard_count, actor.type, std::move(separator)};
+}
+
+shard_target shard_map::find_tenant(const group& app, const actor_address& actor, bool is_prefix) {
+  shard_target to{.shard = app, .lanes = {}, .type = actor.type, .tenants = tenants_};
+  std::string_view tenant;
+  if (const auto type = tenants_->find(actor.type); type == tenants_->end()) {
+    to.no_tenant = {error_code::invalid_argument,
+                    "app " + app.name() + " has no actor type '" + printable(actor.type) + "'",
+                    {}};
+  } else if (const auto named = is_prefix ? tenant_in_prefix(actor.key, type->second)
+                                          : tenant_named_by(actor.key, type->second)) {
+    tenant = *named;
+    to.shard = app.sibling(tenant_group_name(app.name(), tenant));
+  } else {
+    to.no_tenant = named.error();
+  }
+  auto at = tenant_lanes_.lower_bound(tenant);
+  if (at == tenant_lanes_.end() || at->first != tenant) {
+    // The next name is as good a victim as any.
+    if (tenant_lanes_.size() >= tenants_max) {
+      tenant_lanes_.erase(at == tenant_lanes_.end() ? tenant_lanes_.begin() : at);
+    }
+    at = tenant_lanes_.emplace(tenant, std::make_shared<lane_pool>(random_)).first;
+  }
+  to.lanes = at->second;
+  return to;
 }
 
 bool shard_map::learn_separator(const shard_target& used, const error& why) {
@@ -32,20 +69,16 @@ bool shard_map::learn_separator(const shard_target& used, const error& why) {
 
 void shard_map::correct(const group& app, const shard_target& used, error why,
                         std::chrono::milliseconds timeout, std::function<void(error)> done) {
-  if (learn_separator(used, why) || count() != used.shard_count) return done({});
-  auto learn = [self = shared_from_this(), assumed = used.shard_count, why = std::move(why),
+  if (learn_separator(used, why) || has_changed_since(used)) return done({});
+  auto learn = [self = shared_from_this(), used, why = std::move(why),
                 done = std::move(done)](const result& r) {
     if (!r) {
       const bool is_misrouted = why.code == error_code::unknown_group || separator_named_by(why);
       const bool is_undecided = is_misrouted && is_retriable(r.error().code);
       return done(is_undecided ? r.error() : why);
     }
-    const auto text = r->data.view();
-    std::uint32_t actual = 0;
-    std::from_chars(text.data(), text.data() + text.size(), actual);
-    if (!is_valid_shard_count(actual) || actual == assumed) return done(why);
-    self->set_count(actual);
-    done({});
+    if (self->learn_layout(used, r->data.view())) return done({});
+    done(used.no_tenant.code == error_code::ok ? why : used.no_tenant);
   };
   app.sibling(groups::shard_count_name(app.name()))
       .query(raft::bytes(), {timeout, consistency::local}, std::move(learn));
@@ -67,14 +100,27 @@ void shard_map::query(const group& app, const actor_address& actor, const raft::
                  });
 }
 
-std::uint32_t shard_map::count() const {
+bool shard_map::has_changed_since(const shard_target& used) const {
   const std::lock_guard lock(guard_);
-  return static_cast<std::uint32_t>(lanes_.size());
+  return lanes_.size() != used.shard_count || tenants_ != used.tenants;
 }
 
-void shard_map::set_count(std::uint32_t shard_count) {
+bool shard_map::learn_layout(const shard_target& used, std::string_view response) {
+  auto separators = read_tenant_layout(response);
+  std::uint32_t count = separators ? 1 : 0;
+  std::from_chars(response.data(), response.data() + response.size(), count);
+  if (!is_valid_shard_count(count)) return false;
+  const auto is_reported = [&](const tenant_layout& known) {
+    return known ? separators == *known : !separators;
+  };
+  if (count == used.shard_count && is_reported(used.tenants)) return false;
   const std::lock_guard lock(guard_);
-  if (lanes_.size() != shard_count) lanes_.assign(shard_count, nullptr);
+  if (lanes_.size() != count) lanes_.assign(count, nullptr);
+  if (!is_reported(tenants_)) {
+    tenants_ =
+        separators ? std::make_shared<by_name<std::string>>(*std::move(separators)) : nullptr;
+  }
+  return true;
 }
 
 }  // namespace troupe::durable
