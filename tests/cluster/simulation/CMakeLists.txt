@@ -1,6 +1,7 @@
 # Real nodes in virtual time, from seeds: see README.md.
 troupe_unit(world relay_app world)
-troupe_unit(operator COLD advice cluster incidents ledger main quotas tenants worker_fleet workers)
+troupe_unit(operator COLD advice bank_ledger cluster incidents ledger main quotas tenants transfers
+            worker_fleet workers)
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 # Objects, because the mutation tests link them too.
 add_library(troupe_cluster_incidents OBJECT ${sources})
@@ -24,7 +25,7 @@ add_test(NAME "simulation_cluster: a shard starts while its leader's directory i
 foreach(incident broken_link changing_members churning_tenants forgotten_pause full_disk
                  hanging_disk idle_directory leased_tenant lost_machine lost_workers never_started
                  racing_workers removed_processor removed_tenant removed_worker_app rolled_back_node
-                 stops_during_a_fault limited_tenant)
+                 stops_during_a_fault limited_tenant churning_banks)
   add_test(NAME "simulation_cluster: recovers from ${incident}"
            COMMAND troupe_simulate_cluster --seeds 1..8 --only ${incident})
 endforeach()

@@ -21,7 +21,11 @@ std::string joined(const names& all) {
 
 cluster::cluster(std::uint64_t seed, bool is_verbose)
     : writes([this](const std::string& why) { w.fail(why); }),
-      w(seed, is_verbose, std::bind_front(&ledger::make_processor, &writes)) {}
+      banks([this](const std::string& why) { w.fail(why); }),
+      w(seed, is_verbose, [this](const std::string& group, raft::group_id id) {
+        return group.starts_with("bank:") ? banks.make_processor(group, id)
+                                          : writes.make_processor(group, id);
+      }) {}
 
 void cluster::found(bool enables_placement, bool has_workers) {
   const bool has_actors = w.below(4) == 0;

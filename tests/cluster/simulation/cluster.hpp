@@ -5,6 +5,7 @@
 
 #include <optional>
 
+#include "tests/cluster/simulation/bank_ledger.hpp"
 #include "tests/cluster/simulation/ledger.hpp"
 #include "tests/cluster/simulation/relay_app.hpp"
 #include "tests/cluster/simulation/worker_fleet.hpp"
@@ -65,6 +66,8 @@ class cluster {
   names unavailable(names groups, const node_set& via, duration limit);
 
   ledger writes;
+  bank_ledger banks;
+  bool has_transfers = false;  ///< clients let the banks pay each other
   node_set members;
   node_set destroyed;  ///< members whose data is gone
   node_set joiners;    ///< they start with --join

@@ -8,6 +8,7 @@
 #include "tests/cluster/simulation/advice.hpp"
 #include "tests/cluster/simulation/quotas.hpp"
 #include "tests/cluster/simulation/tenants.hpp"
+#include "tests/cluster/simulation/transfers.hpp"
 #include "tests/cluster/simulation/workers.hpp"
 
 namespace troupe::simulated {
@@ -498,6 +499,17 @@ void limited_tenant(cluster& c) {
   flood_limited_tenant(c, group, [&c] { disturb(c, {}); });
 }
 
+/// Banks pay each other while they move, are removed and are created again, and while nodes fail.
+void churning_banks(cluster& c) {
+  if (c.w.below(2) == 0) replace_bank_before_delivery(c);
+  if (c.w.below(4) == 0) abandon_removal(c);
+  for (auto rounds = 2 + c.w.below(4); rounds > 0; --rounds) {
+    move_bank(c);
+    c.w.pass(c.w.up_to(2 * timeout));
+    replace_banks(c, [&c] { disturb(c, {}); });
+  }
+}
+
 constexpr auto all_incidents = std::to_array<incident>({
     {"crashes", crashes},
     {"partition", partition},
@@ -524,12 +536,17 @@ constexpr auto all_incidents = std::to_array<incident>({
     {"changing_members", changing_members, false, fleet_need::any, true, true},
     {"pinned_members", pinned_members, false, fleet_need::any, true, true},
     {"replaced_disk", replaced_disk, false, fleet_need::any, true, true},
+    {"churning_banks", churning_banks},
 });
 
 }  // namespace
 
 std::span<const incident> incidents() {
   return all_incidents;
+}
+
+const incident& banks_incident() {
+  return all_incidents.back();
 }
 
 }  // namespace troupe::simulated

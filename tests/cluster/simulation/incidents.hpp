@@ -21,6 +21,9 @@ struct incident {
   bool needs_leases = false;
 };
 
+/// All of them. The last is banks_incident().
 std::span<const incident> incidents();
+/// It needs the kind `bank`, so no seed draws it: it follows the others if there are banks.
+const incident& banks_incident();
 
 }  // namespace troupe::simulated

@@ -10,6 +10,7 @@
 #include "tests/cluster/simulation/advice.hpp"
 #include "tests/cluster/simulation/incidents.hpp"
 #include "tests/cluster/simulation/tenants.hpp"
+#include "tests/cluster/simulation/transfers.hpp"
 #include "tests/cluster/simulation/workers.hpp"
 
 namespace troupe::simulated {
@@ -63,7 +64,7 @@ std::optional<arguments> read_arguments(const std::vector<std::string_view>& wor
 std::uint64_t run_seed(std::uint64_t seed, const arguments& wanted, std::string& story) {
   cluster c(seed, wanted.is_verbose);
   const auto draw = [&]() -> const incident& {
-    return wanted.only != nullptr ? *wanted.only : incidents()[c.w.below(incidents().size())];
+    return wanted.only != nullptr ? *wanted.only : incidents()[c.w.below(incidents().size() - 1)];
   };
   const auto& first = draw();
   const auto& second = draw();
@@ -78,20 +79,24 @@ std::uint64_t run_seed(std::uint64_t seed, const arguments& wanted, std::string&
   if (c.wanted.has_tenants && seed % 2 == 0) {
     c.writes.now = [&c] { return time_point(floor<std::chrono::milliseconds>(c.w.wall())); };
   }
+  c.wanted.has_banks = wanted.only == nullptr ? seed % 7 == 1 : wanted.only == &banks_incident();
   c.w.has_lease_reads = either(&incident::needs_leases);
   const bool may_place = !either(&incident::excludes_placement);
   c.found(either(&incident::needs_placement) || (may_place && c.w.below(4) != 0), has_fleet);
   if (!has_fleet && c.w.below(4) == 0) register_workers(c, "jobs", c.members);
   if (c.wanted.has_tenants) create_tenant(c, "tenant:c", c.members);
+  if (c.wanted.has_banks) start_transfers(c);
   // The first incident may strike while the shards are still moving to their places.
   c.w.pass(c.w.up_to(4 * timeout));
-  for (const auto* each : {&first, has_second ? &second : nullptr}) {
+  const auto* last = c.wanted.has_banks && wanted.only == nullptr ? &banks_incident() : nullptr;
+  for (const auto* each : {&first, has_second ? &second : nullptr, last}) {
     if (each == nullptr) continue;
     story.append(" ").append(each->name);
     c.w.note("incident: " + std::string(each->name));
     each->happen(c);
     recover(c);
   }
+  verify_transfers(c);
   c.verify_writes();
   verify_deadlines_and_followers(c);
   verify_removals(c);

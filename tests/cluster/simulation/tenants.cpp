@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "cluster/planning/group_changer.hpp"
+#include "node/node_internals.hpp"
+
 namespace troupe::simulated {
 namespace {
 
@@ -108,8 +111,21 @@ void remove_leased_tenant(cluster& c, const std::string& group) {
   const auto via = c.w.one_of(others);
   c.w.cut(leader, via);
   c.w.pass(5 * timeout);
+  // Only after the removal has closed the group, or that would wait for another leader.
+  const auto is_cut = std::make_shared<bool>(false);
+  const auto held = std::make_shared<std::function<void(error)>>();
+  c.w.on(via, [&](const node_access& n) {
+    n.self.inside().changer->precede_removals_with([is_cut, held](const auto& /*name*/, auto done) {
+      if (*is_cut) return done({});
+      *held = std::move(done);
+    });
+    n.self.catalog().remove_group(group, patience, [](const error& /*repeated*/) {});
+  });
+  require(c.w.pass_until([&] { return *held != nullptr; }, patience), group + " is not closed");
   static_cast<void>(read_there());  // renews the lease
   for (const auto other : others) c.w.cut(leader, other);
+  *is_cut = true;
+  c.w.enter(via, [&] { std::exchange(*held, nullptr)({}); });
   remove_at_all(c, group, {via});
   require(!read_there().value(), "a leader serves " + group + " after its removal");
 }

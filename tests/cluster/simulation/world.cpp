@@ -28,12 +28,12 @@ void world::start_program(node_id id, const program& runs, node_set listed, bool
   const auto setup = [&](node& started) {
     const auto surveyor = surveyors_[id] = groups::health_surveyor::open(started);
     add(started, runs);
-    surveyor->start([apps =
-                         started.inside().apps](const actors::gather<health::node_report>& report) {
-      report.update([&](health::node_report& own) {
-        for (const auto& app : apps->all()) own.apps[app->name] = {};
-      });
-    });
+    surveyor->start(
+        [apps = started.inside().apps](const actors::gather<health::node_report>& report) {
+          report.update([&](health::node_report& own) {
+            for (const auto& app : apps->all()) own.apps[app->name] = {};
+          });
+        });
     return std::shared_ptr<void>(
         nullptr, [this, id](void* /*unused*/) { surveyors_.extract(id).mapped()->stop(); });
   };
@@ -56,11 +56,11 @@ void world::add(node& to, const program& runs) {
     }
     check(inside.add_app(counting_app(make_processor_, inside, name, app.shards, app.version)));
   }
-  if (runs.has_tenants) {
-    check(to.add(kind_definition{"tenant", [this](const group_context& made) {
-                                   return make_processor_(made.name, made.id);
-                                 }}));
-  }
+  const auto make = [this](const group_context& made) {
+    return make_processor_(made.name, made.id);
+  };
+  if (runs.has_tenants) check(to.add(kind_definition{"tenant", make}));
+  if (runs.has_banks) check(to.add(kind_definition{"bank", make}));
   if (has_real_workers) {
     durable::host_worker_apps(to);
   } else {

@@ -27,6 +27,7 @@ struct program {
   std::set<std::string> processors;
   std::map<std::string, app> apps;
   bool has_tenants = false;  ///< the kind `tenant`, whose groups count commands
+  bool has_banks = false;    ///< the kind `bank`; see bank_ledger
   friend bool operator==(const program&, const program&) = default;
 };
 
