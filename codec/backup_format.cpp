@@ -228,7 +228,7 @@ std::string backup_writer::begin(const backup_head& head) {
     add_number(body, app.shard_count);
     add_number(body, app.version);
     const bool flag = app.is_kind() ? app.is_partial : app.has_workers;
-    const int flags = (flag ? 1 : 0) + (app.has_zones ? 2 : 0);
+    const int flags = (flag ? 1 : 0) + (app.has_zones ? 2 : 0) + (app.has_tenants ? 4 : 0);
     if (version >= 3) add_number(body, static_cast<std::uint8_t>(flags));
     if (version < 5 || !app.is_kind()) continue;
     add_layout(body, app.layout);
@@ -352,6 +352,7 @@ backup_reader::understood<backup_head> backup_reader::begin() {
     (app.is_kind() ? app.is_partial : app.has_workers) = (flags & 1U) != 0;
     app.has_zones = app.is_kind() && (flags & 2U) != 0;
     if (version >= 5 && app.is_kind()) {
+      app.has_tenants = (flags & 4U) != 0;
       app.layout = take_layout(fields);
       app.limits = take_quota(fields);
     }

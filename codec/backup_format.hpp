@@ -37,6 +37,7 @@ struct backup_app {
   bool has_zones = false;         ///< of a kind: it had to stay in certain zones; from level 7
   kind_layout layout{};           ///< of a kind; from level 8
   quota limits{};                 ///< of a kind; from level 8
+  bool has_tenants = false;       ///< of a kind: it is an app with a group for each tenant
 
   [[nodiscard]] bool is_kind() const { return shard_count == 0; }
   friend bool operator==(const backup_app&, const backup_app&) = default;

@@ -216,6 +216,17 @@ TEST_CASE("backup: format 5 has the ID and quota of each group, and format 4 nei
   }
 }
 
+TEST_CASE("backup: format 5 marks a kind that is an app with bit 2", "[tenants]") {
+  const backup_app log{.name = "t", .version = 1, .has_tenants = true};
+  const backup_head with_app{0, "c", "1", {"t:a"}, {}, {log}, 8, true};
+  const auto begin = backup_writer().begin(with_app);
+  CHECK_THAT(hex(begin), Catch::Contains("0000000174"
+                                         "00000000"
+                                         "00000001"
+                                         "04"));
+  CHECK(backup_reader(bytes_of(begin)).begin().value() == with_app);
+}
+
 TEST_CASE("backup: a shard that belongs to no listed app is rejected") {
   for (const auto& invalid :
        {backup_head{0, "c", "1", {"b:0"}}, backup_head{0, "c", "1", {"b:2"}, {}, {{"b", 2, 1}}},
