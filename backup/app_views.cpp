@@ -8,6 +8,7 @@
 #include "backup/state_copies.hpp"
 #include "cluster/directory/cluster_directory.hpp"
 #include "cluster/placement/directory/quotas.hpp"
+#include "cluster/placement/directory/tenant_apps.hpp"
 #include "codec/group_name.hpp"
 #include "durable/shard/queues/channel_check.hpp"
 #include "groups/member/group_actor.hpp"
@@ -22,7 +23,9 @@ using groups::call_result;
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
-constexpr std::size_t app_views_max = 256;
+/// A cut has a view for each batch of groups, and a node saves up to four backups at a time.
+constexpr std::size_t app_views_max =
+    256 + (4 * placement::many_groups_max / groups::groups_per_batch);
 constexpr int view_attempts_max = 4;
 /// For the messages of resync_command to arrive.
 constexpr milliseconds view_attempt_pause{500};
@@ -225,7 +228,7 @@ void app_views::pin_on_candidates(const std::string& view, saved_as form,
 app_views::app_views(std::shared_ptr<node> running)
     : node_(std::move(running)),
       local_(node_->inside().system(), app_views_max),
-      calls_(*node_, "#views", [this](const call_message& m) { return answer(m); }) {}
+      calls_(*node_, views_part, [this](const call_message& m) { return answer(m); }) {}
 
 void app_views::stop() {
   calls_.stop();
@@ -240,6 +243,7 @@ std::vector<codec::backup_app> apps_to_save(const placement::directory& state) {
     all.back().layout = state.layout_of(name);
     all.back().limits = placement::stored_quota(state, name);
     all.back().has_zones = !all.back().layout.zones.empty();
+    all.back().has_tenants = app.is_kind() && placement::has_tenants(state, name);
   }
   return all;
 }
@@ -318,6 +322,10 @@ call_result app_views::answer(const call_message& request) {
   if (ask == "pin") return pin_here(view, fields.at("shards"), saved_as::stopped_shard);
   if (ask == "pin_as_it_is") return pin_here(view, fields.at("shards"), saved_as::it_is);
   if (ask == "first_parts") return first_parts(view, fields.at("shards"));
+  if (ask == "channel_pages") {
+    return channel_pages(view, fields.at("shards"), request.bytes);
+  }
+  if (ask == "uses_channels") return describe_channel_use();
   if (ask == "applied" && fields.contains("stored")) return describe_stored();
   if (ask == "applied") return describe_replicas(fields.at("ids"));
   call_message reply;
@@ -341,28 +349,35 @@ call_result app_views::answer(const call_message& request) {
   return reply;
 }
 
+bool app_views::try_to_pin(const std::string& view, const nlohmann::json& shard, saved_as form,
+                           nlohmann::json& pinned) {
+  const auto& parts = node_->inside();
+  const raft::group_id id{shard.at("id").get<std::uint64_t>()};
+  const auto entry = parts.groups->find(id);
+  if (entry && !is_healthy_replica(*entry) && !shard.value("any", false)) return true;
+  auto state = parts.states->pin(id);
+  if (!state) return true;
+  if (state->point.index.value() < shard.at("index").get<std::uint64_t>()) {
+    if (entry) groups::apply_collected(*entry);
+    return false;
+  }
+  const auto number = shard.at("shard").get<std::uint32_t>();
+  const bool is_only_shard = form == saved_as::it_is && is_shard_of_app(*node_, id);
+  auto saved = std::make_shared<pinned_group>(id, *std::move(state),
+                                              is_only_shard ? saved_as::only_shard : form);
+  if (local_.add(view, number, std::move(saved))) pinned.push_back(number);
+  return true;
+}
+
 call_result app_views::pin_here(const std::string& view, const nlohmann::json& shards,
                                 saved_as form) {
-  const auto& parts = node_->inside();
   const auto end = steady_clock::now() + pin_catch_up_timeout;
   auto pinned = nlohmann::json::array();
-  for (const auto& shard : shards) {
-    const raft::group_id id{shard.at("id").get<std::uint64_t>()};
-    const raft::log_index held_at{shard.at("index").get<std::uint64_t>()};
-    const auto entry = parts.groups->find(id);
-    if (entry && !is_healthy_replica(*entry) && !shard.value("any", false)) continue;
-    auto state = parts.states->pin(id);
-    while (state && state->point.index < held_at && steady_clock::now() < end) {
-      if (entry) groups::apply_collected(*entry);
-      std::this_thread::sleep_for(milliseconds{2});
-      state = parts.states->pin(id);
-    }
-    if (!state || state->point.index < held_at) continue;
-    const auto number = shard.at("shard").get<std::uint32_t>();
-    const bool is_only_shard = form == saved_as::it_is && is_shard_of_app(*node_, id);
-    auto saved = std::make_shared<pinned_group>(id, *std::move(state),
-                                                is_only_shard ? saved_as::only_shard : form);
-    if (local_.add(view, number, std::move(saved))) pinned.push_back(number);
+  // The replicas that are behind catch up together, because messages may be waiting.
+  for (auto open = shards.get<std::vector<nlohmann::json>>();;) {
+    std::erase_if(open, [&](const auto& shard) { return try_to_pin(view, shard, form, pinned); });
+    if (open.empty() || steady_clock::now() >= end) break;
+    std::this_thread::sleep_for(milliseconds{2});
   }
   return call_message{{{"pinned", std::move(pinned)}}};
 }

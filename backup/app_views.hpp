@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "actors/channels/channel_check.hpp"
 #include "backup/node_calls.hpp"
 #include "backup/pinned_views.hpp"
 #include "backup/rules/backup_contents.hpp"
@@ -39,13 +40,23 @@ struct group_export {
   raft::node_id holder{};
   std::vector<std::string> parts{};  ///< the first ones, and all of a small group
   raft::group_id id{};               ///< only of a kind's group
+  bool was_awaited_in_vain = false;  ///< it has a majority, but no leader has responded
 };
 
 struct group_exports {
   std::string view;                    ///< empty if no part is left to fetch
   std::vector<group_export> groups{};  ///< their positions are their shard numbers in the view
   bool is_directory_current = true;
+  bool uses_channels = false;  ///< any of the groups; known once the first parts are fetched
 };
+
+/// How long a batch waits for the leaders of its groups.
+struct leader_wait {
+  std::chrono::milliseconds patience{};
+  std::set<std::string> hopeless{};  ///< not at all for these groups
+};
+
+inline constexpr const char* views_part = "#views";
 
 using replicas_by_id = std::map<std::uint64_t, std::vector<groups::seen_replica>>;
 
@@ -57,6 +68,9 @@ struct stored_names {
 
 /// The apps and kinds of the directory. Only a kind has its version.
 std::vector<codec::backup_app> apps_to_save(const placement::directory& state);
+
+/// Whether uses_channels() holds for a replica on any node that responds. Blocks.
+bool cluster_uses_channels(node& on);
 
 class app_views {
  public:
@@ -70,11 +84,22 @@ class app_views {
   raft::expected<app_view, error> pin(const std::string& app);
   /// For an app that pin() cannot save: takes the best replica of each shard, without a hold.
   raft::expected<app_view, error> pin_best_replicas(const std::string& app);
-  /// Up to groups_per_batch groups that are saved by themselves, each with its own outcome. Waits
-  /// up to `patience` for the leader of one that has a majority, and otherwise takes its best
-  /// replica. After an error, as when a node fails, try again.
-  raft::expected<group_exports, error> export_groups(const std::vector<std::string>& names,
-                                                     std::chrono::milliseconds patience);
+  /// Pins up to groups_per_batch groups, each with its own outcome. Waits for the leader of one
+  /// that has a majority, and otherwise takes its best replica. After an error, as when a node
+  /// fails, try again.
+  [[nodiscard]] raft::expected<group_exports, error> pin_groups(
+      const std::vector<std::string>& names, const leader_wait& wait) const;
+  /// Only waits like pin_groups(). Returns the groups for which that was in vain.
+  [[nodiscard]] std::set<std::string> await_leaders(const std::vector<std::string>& names,
+                                                    const leader_wait& wait) const;
+  /// Drops the view if they are all of it.
+  [[nodiscard]] error fetch_first_parts(group_exports& pinned) const;
+  /// Of those groups that have a holder. Call it before fetch_first_parts().
+  [[nodiscard]] raft::expected<std::vector<actors::saved_channels>, error> fetch_channels(
+      const std::vector<std::string>& names, const group_exports& pinned) const;
+  /// pin_groups() and fetch_first_parts().
+  [[nodiscard]] raft::expected<group_exports, error> export_groups(
+      const std::vector<std::string>& names, std::chrono::milliseconds patience) const;
   /// For these two, a peer that does not respond is like one that is down.
   [[nodiscard]] raft::expected<replicas_by_id, error> ask_for_replicas(
       const std::vector<std::uint64_t>& ids, placement::node_list* responded = nullptr) const;
@@ -108,11 +133,22 @@ class app_views {
   /// Asks the next candidate of each shard that is not pinned yet, until none is left.
   void pin_on_candidates(const std::string& view, saved_as form,
                          std::vector<wanted_shard>& shards) const;
+  /// Adds the rows of the `shards` on `holder` to `saved`, which is indexed by shard.
+  [[nodiscard]] error fetch_channels_from(raft::node_id holder, const std::string& view,
+                                          std::vector<std::size_t> shards,
+                                          std::vector<actors::saved_channels>& saved) const;
   void tell_all(const char* ask, const std::string& view) const;
   groups::call_result answer(const groups::call_message& request);
   groups::call_result pin_here(const std::string& view, const nlohmann::json& shards,
                                saved_as form);
+  /// False if the replica has yet to apply the wanted index. Otherwise adds the shard's number to
+  /// `pinned`, if it could be pinned.
+  bool try_to_pin(const std::string& view, const nlohmann::json& shard, saved_as form,
+                  nlohmann::json& pinned);
   groups::call_result first_parts(const std::string& view, const nlohmann::json& shards);
+  groups::call_result channel_pages(const std::string& view, const nlohmann::json& shards,
+                                    std::string from);
+  [[nodiscard]] groups::call_result describe_channel_use() const;
   [[nodiscard]] groups::call_result describe_replicas(const nlohmann::json& ids) const;
   [[nodiscard]] groups::call_result describe_stored() const;
   static bool is_healthy_replica(const groups::group_entry& entry);

@@ -9,7 +9,9 @@
 #include "backup/backup_survey.hpp"
 #include "backup/cluster_survey.hpp"
 #include "backup/directory_calls.hpp"
-#include "backup/recovery_call.hpp"
+#include "backup/group_cut.hpp"
+#include "backup/repetition.hpp"
+#include "backup/rules/cut_rules.hpp"
 #include "cluster/directory/cluster_directory.hpp"
 #include "cluster/placement/directory/quotas.hpp"
 #include "codec/group_name.hpp"
@@ -22,6 +24,8 @@ namespace {
 /// Elections add entries without changing data. Beyond this many, comparing is not worthwhile.
 constexpr std::uint64_t idle_entries_max = 100;
 constexpr std::chrono::seconds level_timeout{2};
+/// How often a backup starts over because a part of its cut is lost.
+constexpr int lost_cuts_max = 2;
 
 error try_again(const std::string& why) {
   return {error_code::no_leader, why + "; make the backup again", {}};
@@ -32,7 +36,7 @@ class backup_saver {
   backup_saver(node& on, durable::app_views& views, backup_order order, const backup_sink& sink)
       : node_(on), views_(views), order_(std::move(order)), sink_(sink) {}
   ~backup_saver() {
-    for (const auto& app : of_apps_) actors::call_back([&] { views_.drop(app.second.name); });
+    actors::call_back([this] { drop_views(); });
   }
   backup_saver(const backup_saver&) = delete;
   backup_saver& operator=(const backup_saver&) = delete;
@@ -43,10 +47,10 @@ class backup_saver {
     }
     auto why = read_directory();
     if (order_.head) head_ = *order_.head;
-    if (why.code == error_code::ok && !order_.head) why = plan();
+    if (why.code == error_code::ok) why = order_.head ? resume() : plan();
     while (why.code == error_code::ok && order_.saved < head_.groups.size()) {
       const auto* const app = app_at(order_.saved);
-      why = app != nullptr ? save_app(*app) : save_batch();
+      why = app != nullptr ? save_app(*app) : cut_ ? save_from_cut() : save_batch();
     }
     if (why.code != error_code::ok) return can_send_ ? explained(std::move(why)) : why;
     // The head is already sent, and must cover every state that follows it.
@@ -93,6 +97,12 @@ class backup_saver {
     return seen && std::ranges::all_of((*seen)[id], [](const auto& r) { return r.applied == 0; });
   }
 
+  /// The cut that another node has made is gone.
+  error resume() {
+    const bool is_open = order_.saved < head_.groups.size();
+    return is_open && wants_cut() && durable::cluster_uses_channels(node_) ? restart() : error{};
+  }
+
   error plan() {
     // In a cluster that has just started, the level would rise during the backup.
     static_cast<void>(
@@ -100,9 +110,8 @@ class backup_saver {
           return is_directory_current_ && is_level_rising(node_) ? try_again({}) : error{};
         }));
     surveyed_backup found;
-    auto why = obtain(
-        found, [&] { return survey_for_backup(node_, views_, *directory_, order_.selection); });
-    if (why.code == error_code::ok) why = make_head(found.survey);
+    auto why = survey(found);
+    if (why.code == error_code::ok) why = make_cut(found);
     // All apps are pinned first, because the head has their versions.
     for (const auto& app : head_.apps) {
       if (why.code != error_code::ok || app.shard_count <= 1) continue;
@@ -128,8 +137,14 @@ class backup_saver {
     return send_fields(job_message::head, {{"head", encode_head(head_)}});
   }
 
-  error make_head(const backup_survey& survey) {
-    auto head = backup_contents(survey, order_.selection);
+  error survey(surveyed_backup& found) {
+    auto why = obtain(
+        found, [&] { return survey_for_backup(node_, views_, *directory_, order_.selection); });
+    return why.code == error_code::ok ? make_head(found.survey) : why;
+  }
+
+  error make_head(const backup_survey& surveyed) {
+    auto head = backup_contents(surveyed, order_.selection);
     if (!head) return {error_code::refused, head.error(), {}};
     head_ = *std::move(head);
     head_.cluster = node_.inside().facts->cluster;
@@ -213,13 +228,80 @@ class backup_saver {
     return may_read_again(why) ? send(job_message::again) : why;
   }
 
+  // ---- groups with channels --------------------------------------------------------------------
+
+  [[nodiscard]] bool wants_cut() const {
+    return !has_given_up_cut_ && may_have_peers(order_.selection, head_.apps);
+  }
+
+  /// Without a cut, the backup goes on with a warning.
+  error make_cut(surveyed_backup& found) {
+    if (!wants_cut() || !(has_seen_channels_ || durable::cluster_uses_channels(node_))) return {};
+    error unlisted;
+    const auto list = [&]() -> raft::expected<cut_members, error> {
+      is_directory_current_ = reaches_directory(node_) && catch_up_briefly();
+      directory_ = node_.inside().cluster->snapshot();
+      if (unlisted = survey(found); unlisted.code != error_code::ok) {
+        return raft::unexpected(unlisted);
+      }
+      return cut_members{groups_in_cut(head_), directory_};
+    };
+    auto& cut =
+        cut_.emplace(node_, views_, order_.timeout, [this] { return send(job_message::waiting); });
+    const auto why = cut.make(groups_in_cut(head_), list);
+    if (why.code == error_code::ok) return {};
+    return unlisted.code != error_code::ok ? unlisted : give_up_cut(why);
+  }
+
+  [[nodiscard]] bool catch_up_briefly() const {
+    const auto attempt = [this] { return catch_up_with_directory(node_, cut_patience); };
+    return repeat_for(cut_patience, attempt).code == error_code::ok;
+  }
+
+  error give_up_cut(const error& why) {
+    cut_.reset();
+    has_given_up_cut_ = true;
+    return send_note({std::string(channels_note_name),
+                      std::string(uncut_warning).append(": ").append(why.message)});
+  }
+
+  /// The next batch. A group of a cut cannot be pinned again by itself.
+  error save_from_cut() {
+    if (!cut_) return {};
+    auto batch = cut_->take_batch();
+    batch_view_ = batch.pinned.view;
+    auto lost = views_.fetch_first_parts(batch.pinned);
+    batch_view_ = batch.pinned.view;
+    if (lost.code == error_code::ok) {
+      const auto end = order_.saved + batch.names.size();
+      auto why = save_pinned(batch.names, std::move(batch.pinned));
+      if (why.code != error_code::ok || order_.saved == end) return why;
+      lost = {error_code::no_leader, head_.groups[order_.saved] + " could not be read", {}};
+    }
+    drop_batch_view();
+    return ++lost_cuts_ <= lost_cuts_max ? restart() : give_up_cut(lost);
+  }
+
+  /// With a new head, because a group that was created meanwhile may have received messages.
+  error restart() {
+    drop_views();
+    has_seen_channels_ = true;
+    order_.head.reset();
+    order_.saved = 0;
+    order_.earlier.clear();
+    failed_reads_ = 0;
+    report_ = {};
+    auto why = send(job_message::restart);
+    if (why.code == error_code::ok) why = read_directory();
+    return why.code == error_code::ok ? plan() : why;
+  }
+
   // ---- all other groups ------------------------------------------------------------------------
 
   /// May end early, at a group that has to be pinned again.
   error save_batch() {
-    const auto first = order_.saved;
     std::vector<std::string> names;
-    for (auto i = first; i < head_.groups.size() && names.size() < groups_per_batch; ++i) {
+    for (auto i = order_.saved; i < head_.groups.size() && names.size() < groups_per_batch; ++i) {
       names.push_back(head_.groups[i]);
     }
     durable::group_exports batch;
@@ -228,13 +310,20 @@ class backup_saver {
     });
     if (why.code != error_code::ok) return why;
     batch_view_ = batch.view;
-    why = check_majority(batch.is_directory_current);
+    // The cluster's first message has been sent since the backup began.
+    if (batch.uses_channels && wants_cut()) return restart();
+    return save_pinned(names, std::move(batch));
+  }
+
+  error save_pinned(const std::vector<std::string>& names, durable::group_exports batch) {
+    const auto first = order_.saved;
+    auto why = check_majority(batch.is_directory_current);
     if (why.code == error_code::ok) why = note_directory(batch.is_directory_current);
     for (std::uint32_t i = 0;
          why.code == error_code::ok && i < names.size() && order_.saved == first + i; ++i) {
       why = save_exported(names[i], i, std::move(batch.groups[i]));
     }
-    if (!batch_view_.empty()) views_.drop(std::exchange(batch_view_, {}));
+    drop_batch_view();
     return why;
   }
 
@@ -245,7 +334,8 @@ class backup_saver {
     if (const auto earlier = order_.earlier.extract(group); earlier && !exported.holder.is_none()) {
       bool has_lost_parts = false;
       same = unchanged(earlier.mapped(), shard, exported, has_lost_parts);
-      if (!same && has_lost_parts) return {};
+      if (!same && has_lost_parts && !cut_) return {};
+      if (!same && has_lost_parts) exported.parts.clear();  // part 0 starts over
     }
     if (!exported.holder.is_none()) {
       auto why = send_group(group, batch_view_, shard, exported, same);
@@ -370,6 +460,17 @@ class backup_saver {
     kept_at_ = now;
     for (const auto& [app, view] : of_apps_) views_.keep(view.name);
     if (!batch_view_.empty()) views_.keep(batch_view_);
+    if (cut_) cut_->keep();
+  }
+
+  void drop_batch_view() {
+    if (!batch_view_.empty()) views_.drop(std::exchange(batch_view_, {}));
+  }
+
+  void drop_views() {
+    for (const auto& [app, view] : std::exchange(of_apps_, {})) views_.drop(view.name);
+    drop_batch_view();
+    cut_.reset();
   }
 
   /// Each attempt begins with a message, so that none is made for a receiver that has gone.
@@ -401,6 +502,10 @@ class backup_saver {
   codec::backup_head head_;
   std::map<std::string, durable::app_view> of_apps_;  ///< pinned, and not sent yet
   std::string batch_view_;
+  std::optional<group_cut> cut_;  ///< of the groups that are not sent yet
+  bool has_seen_channels_ = false;
+  bool has_given_up_cut_ = false;
+  int lost_cuts_ = 0;
   std::chrono::steady_clock::time_point kept_at_ = std::chrono::steady_clock::now();
   int failed_reads_ = 0;  ///< of the next group or app
   job_report report_;

@@ -3,7 +3,7 @@
 // docs/internals/backup.md.
 //
 // Blocks. It holds the first parts of one batch of groups at a time, so a sink that blocks holds it
-// back.
+// back. If the cluster has channels, it also holds their rows while it checks them.
 #pragma once
 
 #include <functional>

@@ -1,15 +1,17 @@
-// The functions of app_views for batches of groups that are saved independently of each other.
+// The functions of app_views for batches of groups that are not shards of an app with several.
 #include <algorithm>
+#include <iterator>
 #include <map>
 #include <thread>
 #include <utility>
 
 #include "backup/app_views.hpp"
 #include "backup/cluster_survey.hpp"
-#include "backup/recovery_call.hpp"
+#include "backup/repetition.hpp"
 #include "backup/rules/backup_contents.hpp"
 #include "cluster/directory/cluster_directory.hpp"
 #include "cluster/planning/replica_keeper.hpp"
+#include "codec/feature.hpp"
 #include "codec/group_name.hpp"
 #include "codec/unnamed_group.hpp"
 #include "groups/group_problem.hpp"
@@ -28,6 +30,18 @@ constexpr std::chrono::milliseconds between_reads{100};
 bool is_last_part(std::string_view part) {
   codec::backup_part seen;
   return part.size() < 32 && codec::backup_writer().part({}, part, seen) && seen.is_last;
+}
+
+std::map<raft::node_id, std::vector<std::size_t>> by_holder(const group_exports& pinned) {
+  std::map<raft::node_id, std::vector<std::size_t>> held;
+  for (std::size_t i = 0; i < pinned.groups.size(); ++i) {
+    if (!pinned.groups[i].holder.is_none()) held[pinned.groups[i].holder].push_back(i);
+  }
+  return held;
+}
+
+error lost_view() {
+  return {error_code::no_leader, "it was restarted", {}};
 }
 
 nlohmann::json describe_replica(const group_status& replica, raft::log_index last_command) {
@@ -101,14 +115,21 @@ class app_views::batch {
     result.view = std::to_string(groups::draw_group_id().value());
   }
 
-  /// Pins each group on a replica that has all its acknowledged writes, or else on the best one.
-  error pin(const std::vector<std::string>& names, std::chrono::milliseconds patience) {
-    result.is_directory_current = groups::reaches_directory(*views_.node_) && catch_up(patience);
+  error ask_leaders(const std::vector<std::string>& names, const leader_wait& wait) {
     for (const auto& name : names) {
       if (auto why = add(name); why.code != error_code::ok) return why;
+      if (wait.hopeless.contains(name)) facts_.back().may_have_leader = false;
     }
     if (auto why = pass_over_impaired(); why.code != error_code::ok) return why;
-    read_commit_indexes(patience);
+    read_commit_indexes(wait.patience);
+    return {};
+  }
+
+  /// Pins each group on a replica that has all its acknowledged writes, or else on the best one.
+  error pin(const std::vector<std::string>& names, const leader_wait& wait) {
+    const auto patience = wait.patience;
+    result.is_directory_current = groups::reaches_directory(*views_.node_) && catch_up(patience);
+    if (auto why = ask_leaders(names, wait); why.code != error_code::ok) return why;
     views_.pin_on_candidates(result.view, saved_as::it_is, shards_);
     if (auto why = choose_best_replicas(); why.code != error_code::ok) return why;
     views_.pin_on_candidates(result.view, saved_as::it_is, shards_);
@@ -119,31 +140,6 @@ class app_views::batch {
       result.groups[i].message = groups::no_replica_warning;
     }
     note_removals(patience);
-    return {};
-  }
-
-  /// Drops the view if that is all of it.
-  error fetch_first_parts() {
-    std::map<raft::node_id, std::vector<std::size_t>> held_by;
-    for (std::size_t i = 0; i < shards_.size(); ++i) {
-      if (!result.groups[i].holder.is_none()) held_by[shards_[i].holder].push_back(i);
-    }
-    bool is_complete = true;
-    for (const auto& [holder, numbers] : held_by) {
-      const groups::call_message request{
-          {{"ask", "first_parts"}, {"view", result.view}, {"shards", numbers}}};
-      const auto reply = views_.calls_.start(holder, request).wait();
-      if (!reply) return reply.error();
-      std::size_t at = 0;
-      for (const auto i : numbers) {
-        auto& parts = result.groups[i].parts;
-        for (const std::size_t size : reply->fields.at(std::to_string(i))) {
-          parts.push_back(reply->bytes.substr(std::exchange(at, at + size), size));
-        }
-        is_complete = is_complete && !parts.empty() && is_last_part(parts.back());
-      }
-    }
-    if (is_complete) views_.drop(std::exchange(result.view, {}));
     return {};
   }
 
@@ -253,6 +249,7 @@ class app_views::batch {
       if (!open.empty()) std::this_thread::sleep_for(between_reads);
       left = std::chrono::floor<std::chrono::milliseconds>(end - std::chrono::steady_clock::now());
     }
+    for (const auto i : open) result.groups[i].was_awaited_in_vain = true;
     for (std::size_t i = 0; i < shards_.size(); ++i) {
       if (!facts_[i].knows_commit) shards_[i].candidates.clear();
     }
@@ -311,14 +308,106 @@ class app_views::batch {
   std::vector<member_facts> facts_;
 };
 
-raft::expected<group_exports, error> app_views::export_groups(const std::vector<std::string>& names,
-                                                              std::chrono::milliseconds patience) {
+raft::expected<group_exports, error> app_views::pin_groups(const std::vector<std::string>& names,
+                                                           const leader_wait& wait) const {
   batch all(*this);
-  auto why = all.pin(names, patience);
-  if (why.code == error_code::ok) why = all.fetch_first_parts();
+  auto why = all.pin(names, wait);
   if (why.code == error_code::ok) return std::move(all.result);
   drop(all.result.view);
   return raft::unexpected(std::move(why));
+}
+
+std::set<std::string> app_views::await_leaders(const std::vector<std::string>& names,
+                                               const leader_wait& wait) const {
+  batch all(*this);
+  static_cast<void>(all.ask_leaders(names, wait));  // pin_groups() reports such an error
+  std::set<std::string> in_vain;
+  for (std::size_t i = 0; i < all.result.groups.size(); ++i) {
+    if (all.result.groups[i].was_awaited_in_vain) in_vain.insert(names[i]);
+  }
+  return in_vain;
+}
+
+error app_views::fetch_first_parts(group_exports& pinned) const {
+  bool is_complete = true;
+  for (const auto& [holder, numbers] : by_holder(pinned)) {
+    const groups::call_message request{
+        {{"ask", "first_parts"}, {"view", pinned.view}, {"shards", numbers}}};
+    const auto reply = calls_.start(holder, request).wait();
+    if (!reply) return reply.error();
+    pinned.uses_channels |= reply->fields.contains("uses_channels");
+    std::size_t at = 0;
+    for (const auto i : numbers) {
+      auto& parts = pinned.groups[i].parts;
+      for (const std::size_t size : reply->fields.at(std::to_string(i))) {
+        parts.push_back(reply->bytes.substr(std::exchange(at, at + size), size));
+      }
+      is_complete = is_complete && !parts.empty() && is_last_part(parts.back());
+    }
+  }
+  if (is_complete) drop(std::exchange(pinned.view, {}));
+  return {};
+}
+
+raft::expected<group_exports, error> app_views::export_groups(
+    const std::vector<std::string>& names, std::chrono::milliseconds patience) const {
+  auto pinned = pin_groups(names, {patience});
+  if (!pinned) return pinned;
+  auto why = fetch_first_parts(*pinned);
+  if (why.code == error_code::ok) return pinned;
+  drop(pinned->view);
+  return raft::unexpected(std::move(why));
+}
+
+error app_views::fetch_channels_from(raft::node_id holder, const std::string& view,
+                                     std::vector<std::size_t> shards,
+                                     std::vector<actors::saved_channels>& saved) const {
+  for (std::string from; !shards.empty();) {
+    const groups::call_message request{
+        {{"ask", "channel_pages"}, {"view", view}, {"shards", shards}}, from};
+    const auto reply = calls_.start(holder, request).wait();
+    if (!reply) return reply.error();
+    std::size_t at = 0;
+    std::size_t complete = 0;
+    for (const std::size_t size : reply->fields.at("sizes")) {
+      auto page = codec::decode_channel_page(
+          std::string_view(reply->bytes).substr(std::exchange(at, at + size), size));
+      if (!page) return {error_code::refused, "a page of channels is malformed", {}};
+      auto& group = saved.at(shards.at(complete));
+      group.summary = page->summary;
+      std::ranges::move((*page).outgoing, std::back_inserter(group.outgoing));
+      std::ranges::move((*page).incoming, std::back_inserter(group.incoming));
+      from = page->next;
+      if (from.empty()) ++complete;
+    }
+    shards.erase(shards.begin(), shards.begin() + static_cast<std::ptrdiff_t>(complete));
+  }
+  return {};
+}
+
+raft::expected<std::vector<actors::saved_channels>, error> app_views::fetch_channels(
+    const std::vector<std::string>& names, const group_exports& pinned) const {
+  std::vector<actors::saved_channels> saved(names.size());
+  for (const auto& [holder, numbers] : by_holder(pinned)) {
+    for (const auto i : numbers) {
+      const auto id = pinned.groups[i].id;
+      saved[i] = {names[i], codec::tenant_id_of(id.is_none() ? codec::stored_id_of(names[i]) : id)};
+    }
+    auto why = fetch_channels_from(holder, pinned.view, numbers, saved);
+    if (why.code != error_code::ok) return raft::unexpected(std::move(why));
+  }
+  std::erase_if(saved, [](const auto& each) { return each.group.empty(); });
+  return saved;
+}
+
+bool cluster_uses_channels(node& on) {
+  if (!codec::supports(groups::agreed_level(on), codec::feature::channels)) return false;
+  groups::awaited<std::map<raft::node_id, groups::call_message>> asked;
+  groups::call_connected(on, views_part, {{{"ask", "uses_channels"}, {"view", ""}}},
+                         single_group_patience, asked.taker());
+  return std::ranges::any_of(asked.wait({}), [](const auto& reply) {
+    return reply.second.fields.value("uses_channels", false);
+  });
 }
 
 raft::expected<std::vector<std::string>, error> app_views::choose_best(
@@ -353,7 +442,8 @@ groups::call_result app_views::first_parts(const std::string& view, const nlohma
   for (const auto i : shards.get<std::vector<std::uint32_t>>()) {
     auto& sizes = reply.fields[std::to_string(i)] = nlohmann::json::array();
     const auto pinned = local_.find(view, i);
-    if (!pinned) return raft::unexpected(error{error_code::no_leader, "it was restarted", {}});
+    if (!pinned) return raft::unexpected(lost_view());
+    if (pinned->uses_channels()) reply.fields["uses_channels"] = true;
     for (bool is_last = false; !is_last && reply.bytes.size() < first_parts_bytes_max;) {
       const auto part = pinned->part(sizes.size());
       // The caller gets the error, or a part that is too large for this reply, when it asks itself.
@@ -364,6 +454,33 @@ groups::call_result app_views::first_parts(const std::string& view, const nlohma
     }
   }
   return reply;
+}
+
+groups::call_result app_views::channel_pages(const std::string& view, const nlohmann::json& shards,
+                                             std::string from) {
+  groups::call_message reply;
+  auto& sizes = reply.fields["sizes"] = nlohmann::json::array();
+  for (auto next = shards.begin();
+       next != shards.end() && reply.bytes.size() < first_parts_bytes_max;) {
+    const auto pinned = local_.find(view, next->get<std::uint32_t>());
+    if (!pinned) return raft::unexpected(lost_view());
+    const auto page = pinned->channel_rows(from);
+    const auto bytes = codec::encode_channel_page(page);
+    sizes.push_back(bytes.size());
+    reply.bytes += bytes;
+    from = page.next;
+    if (from.empty()) ++next;
+  }
+  return reply;
+}
+
+groups::call_result app_views::describe_channel_use() const {
+  const auto& parts = node_->inside();
+  const bool is_used = std::ranges::any_of(parts.groups->all(), [&](const auto& entry) {
+    const auto state = parts.states->pin(entry->id());
+    return state && uses_channels(*state);
+  });
+  return groups::call_message{{{"uses_channels", is_used}}};
 }
 
 groups::call_result app_views::describe_stored() const {

@@ -107,7 +107,9 @@ class erasure_run {
   }
 
   bool is_deleting(const group_status& replica, replica_targets& targets) const {
-    if (replica.is_of_kind || !parts_.apps->find(codec::app_of_shard(replica.name))) return false;
+    const auto app =
+        parts_.apps->find(replica.is_of_kind ? replica.app : codec::app_of_shard(replica.name));
+    if (!app || (replica.is_of_kind && !app->has_tenants())) return false;
     const auto entry = parts_.groups->find(replica.name);
     if (!entry) return true;
     const auto state = parts_.states->pin(entry->id());

@@ -4,6 +4,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include "actors/channels/channel_queries.hpp"
 #include "durable/shard/queues/channel_check.hpp"
 #include "durable/shard/storage/restore_mark.hpp"
 #include "persistence/big_endian.hpp"
@@ -29,10 +30,10 @@ std::string part_of_numbers(part_kind kind, std::uint64_t first, std::uint64_t s
 constexpr char data_space = static_cast<char>(persistence::state_space::data);
 constexpr char own_space = static_cast<char>(persistence::state_space::own);
 
-/// The processor's keys of a pinned state.
+/// One key space of a pinned state.
 class pinned_rows final : public state_view {
  public:
-  explicit pinned_rows(const state_view& all) : all_(all) {}
+  explicit pinned_rows(const state_view& all, char space = data_space) : all_(all), space_(space) {}
 
   [[nodiscard]] std::optional<std::string> get(std::string_view key) const override {
     auto value = all_.get(whole(key));
@@ -48,12 +49,13 @@ class pinned_rows final : public state_view {
   }
 
  private:
-  static std::string whole(std::string_view key) { return data_space + std::string(key); }
+  [[nodiscard]] std::string whole(std::string_view key) const { return space_ + std::string(key); }
   void check() const {
     if (const auto read = all_.read_status(); !read.ok()) throw std::runtime_error(read.message());
   }
 
   const state_view& all_;
+  const char space_;
 };
 
 std::string stopped_shard_row(std::string_view value) {
@@ -81,9 +83,29 @@ std::uint32_t pinned_group::version() const {
   return std::max(status.version, status.schema_version);  // only the latter rises in a worker app
 }
 
+bool uses_channels(const persistence::pinned_state& state) try {
+  return actors::channel_summary_of(pinned_rows(*state.records, own_space)).rows > 0;
+} catch (const std::runtime_error&) {
+  return false;
+}
+
+bool pinned_group::uses_channels() const {
+  return durable::uses_channels(state_);
+}
+
+codec::channel_page pinned_group::channel_rows(std::string from) const {
+  return actors::read_channel_rows(pinned_rows(*state_.records, own_space), {std::move(from)});
+}
+
 raft::expected<std::string, error> pinned_group::part(std::uint64_t number) {
   const std::lock_guard lock(guard_);
   if (next_ > 0 && number == next_ - 1) return last_;
+  if (number == 0) {
+    next_ = 0;
+    last_.clear();
+    from_.clear();
+    sum_ = {};
+  }
   if (number != next_ || last_.starts_with(static_cast<char>(part_kind::end))) {
     return raft::unexpected(
         error{error_code::invalid_argument, "part: parts must be read in order", {}});

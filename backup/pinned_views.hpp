@@ -13,6 +13,7 @@
 
 #include "actors/loop_actor.hpp"
 #include "codec/backup_format.hpp"
+#include "codec/channel_commands.hpp"
 #include "durable/protocol.hpp"
 #include "persistence/state_store.hpp"
 
@@ -34,8 +35,12 @@ class pinned_group {
   // and channels() also during a restore.
   [[nodiscard]] channels_reply channels() const;
   [[nodiscard]] std::uint32_t version() const;
-  /// Parts are numbered from 0 and read in order; the latest one can be read again. Errors:
-  /// invalid_argument, storage_failed.
+  /// See the free function.
+  [[nodiscard]] bool uses_channels() const;
+  /// `from` is that of codec::channel_rows_query. Throws like channels().
+  [[nodiscard]] codec::channel_page channel_rows(std::string from) const;
+  /// Parts are numbered from 0 and read in order. The latest one can be read again, and part 0
+  /// starts over. Errors: invalid_argument, storage_failed.
   raft::expected<std::string, error> part(std::uint64_t number);
 
  private:
@@ -50,6 +55,10 @@ class pinned_group {
   std::string from_;  ///< the key at which the next part starts
   codec::content_sum sum_;
 };
+
+/// Whether the group has channels. Those between hashed shards do not count. False if the state
+/// cannot be read.
+bool uses_channels(const persistence::pinned_state& state);
 
 class pinned_views {
  public:

@@ -242,6 +242,7 @@ raft::expected<restore_steps::progress, error> placed_restore::advance(restore_p
     share.hold = plan.hold;
     share.origin = plan.origin;
     share.replaces_accounts = plan.replaces_accounts;
+    share.freezes = plan.freezes;
     for (const auto& group : groups) {
       if (const auto found = plan.ids.find(group); found != plan.ids.end()) {
         share.ids.insert(*found);
@@ -321,6 +322,7 @@ error placed_restore::send(raft::node_id to, const wanted_restore& share,
                   {"hold", share.hold},
                   {"origin", share.origin},
                   {"accounts", share.replaces_accounts},
+                  {"freezes", share.freezes},
                   {"allows_failures", share.allows_failures}});
   std::uint64_t offset = 0;
   std::string unsent;
@@ -415,6 +417,7 @@ call_result placed_restore::answer(const call_message& request) {
     share.hold = fields.value("hold", std::uint64_t{0});
     share.origin = fields.value("origin", "");
     share.replaces_accounts = fields.value("accounts", false);
+    share.freezes = fields.value("freezes", false);
     for (const auto& [name, id] : fields.value("ids", std::map<std::string, std::uint64_t>{})) {
       share.ids.emplace(name, id);
     }

@@ -1,7 +1,5 @@
 #include "backup/recovery_call.hpp"
 
-#include <thread>
-
 #include "actors/own_thread.hpp"
 #include "node/node_internals.hpp"
 #include "troupe/recovery.hpp"
@@ -17,20 +15,6 @@ error with_services(node& on, const std::function<error(const backup_services&)>
   // The pointer does not own the node, which stops the services before it ends.
   const auto services = backup_services::of({std::shared_ptr<node>(), &on});
   return services ? work(*services) : error{error_code::shutting_down, "the node is stopping", {}};
-}
-
-bool may_pass(const error& why) {
-  return why.code == error_code::outcome_unknown ||
-         (is_retriable(why.code) && why.code != error_code::shutting_down);
-}
-
-error repeat_for(std::chrono::milliseconds timeout, const std::function<error()>& attempt) {
-  const auto begun = std::chrono::steady_clock::now();
-  for (;; std::this_thread::sleep_for(std::chrono::milliseconds{100})) {
-    auto why = attempt();
-    const auto waited = std::chrono::steady_clock::now() - begun;
-    if (!may_pass(why) || std::chrono::ceil<decltype(timeout)>(waited) > timeout) return why;
-  }
 }
 
 error check_recovery_nodes(const backup_services& services) {

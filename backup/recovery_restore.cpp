@@ -7,10 +7,12 @@
 #include <utility>
 
 #include "backup/directory_calls.hpp"
+#include "backup/group_calls.hpp"
 #include "backup/recovery_call.hpp"
 #include "backup/rules/job_report.hpp"
 #include "backup/rules/renamed_backup.hpp"
 #include "cluster/directory/app_table.hpp"
+#include "cluster/placement/directory/tenant_apps.hpp"
 #include "codec/checksum.hpp"
 #include "codec/group_name.hpp"
 #include "durable/protocol.hpp"
@@ -173,16 +175,31 @@ error check_no_empty_shards(const std::string& file, const wanted_restore& wante
           {}};
 }
 
+/// One tenant's trouble does not keep the others stopped.
+error start_tenants(node& on, const placement::directory& state, const std::string& app) {
+  const raft::bytes command(durable::encode(durable::start_command{}));
+  std::vector<group_request> starts;
+  for (const auto& [id, group] : state.groups) {
+    if (group.app == app) starts.push_back({codec::exact_group_name(group.name, id), command});
+  }
+  const auto replies = call_each(on, request_kind::command, starts, {}, [] { return false; });
+  for (const auto& reply : replies) {
+    if (!reply && reply.error().code != error_code::unknown_group) return reply.error();
+  }
+  return {};
+}
+
 error start_shards(node& on, const std::string& app) {
   const auto state = current_directory(on);
   if (!state) return state.error();
   const auto* const record = placement::lookup((*state)->apps, app);
-  if (record == nullptr || record->is_kind()) {
+  if (record == nullptr || (record->is_kind() && !placement::has_tenants(**state, app))) {
     return {error_code::unknown_group, "there is no app '" + app + "'", {}};
   }
   awaited<error> checked;
   check_not_being_restored(on, app, checked.taker());
   if (auto why = checked.wait(no_response()); why.code != error_code::ok) return why;
+  if (record->is_kind()) return start_tenants(on, **state, app);
   for (std::uint32_t i = 0; i < record->shard_count; ++i) {
     const auto shard = on.group(codec::shard_group_name(app, i, record->shard_count));
     const auto reply = shard.propose(durable::encode(durable::start_command{})).get();

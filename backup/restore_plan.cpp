@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "cluster/placement/directory/tenant_apps.hpp"
 #include "codec/bounded_json.hpp"
 #include "codec/group_name.hpp"
 #include "codec/short_listing.hpp"
@@ -46,6 +47,18 @@ std::vector<restored_group> decode_groups(const nlohmann::json& all) {
   return groups;
 }
 
+std::string objection_to_kind(const placement::directory& cluster,
+                              const placement::app_record& kind, const codec::backup_app& saved) {
+  const auto runs_kind = [&kind](const auto& node) { return node.second.has_app(kind); };
+  // The directory cannot tell the two apart while no node runs it.
+  const bool has_tenants = placement::has_tenants(cluster, kind.name);
+  if (saved.has_tenants && !has_tenants && std::ranges::any_of(cluster.nodes, runs_kind)) {
+    return "is an app with a group for each tenant only in the backup: use another cluster, or "
+           "choose other groups with --group";
+  }
+  return objection_to_version(cluster, kind.name, saved.version);
+}
+
 std::string objection_to_app(const placement::directory& cluster, const placement::app_record& app,
                              std::size_t shards_chosen, const codec::backup_app& saved,
                              std::uint32_t level) {
@@ -53,7 +66,7 @@ std::string objection_to_app(const placement::directory& cluster, const placemen
     return std::string("is a kind only in ") + (app.is_kind() ? "this cluster" : "the backup") +
            ": use another cluster, or choose other groups with --group";
   }
-  if (app.is_kind()) return objection_to_version(cluster, app.name, saved.version);
+  if (app.is_kind()) return objection_to_kind(cluster, app, saved);
   if (cluster.is_resharding(app.name)) return "is being resharded: wait until that has ended";
   // An earlier troupectl saves a worker app without its mark, and records no level.
   if (level != 0 && saved.has_workers != app.has_workers()) {
@@ -230,6 +243,16 @@ std::vector<std::string> names_in(const restore_plan& plan) {
   return names;
 }
 
+std::string address_in(const restore_plan& plan, const std::string& group) {
+  const auto* const id = placement::lookup(plan.ids, group);
+  return id != nullptr ? codec::exact_group_name(group, *id) : group;
+}
+
+void fail_groups(restore_plan& plan, std::map<std::string, std::string> causes) {
+  std::erase_if(plan.groups, [&](const auto& group) { return causes.contains(group.name); });
+  plan.failed.merge(causes);
+}
+
 raft::expected<placed_groups, error> place_groups(const std::vector<std::string>& saved,
                                                   const std::vector<std::string>& optional,
                                                   const node_status& now) {
@@ -265,6 +288,8 @@ std::string encode_plan(const restore_plan& plan) {
   if (plan.number != 0) all["number"] = plan.number;
   if (!plan.kinds.empty()) all["kinds"] = plan.kinds;
   if (!plan.paused.empty()) all["paused"] = plan.paused;
+  if (!plan.paused_tenants.empty()) all["paused_tenants"] = plan.paused_tenants;
+  if (plan.freezes) all["freezes"] = true;
   if (plan.hold != 0) all["hold"] = plan.hold;
   if (plan.allows_failures) all["allows_failures"] = true;
   if (!plan.origin.empty()) all["origin"] = plan.origin;
@@ -294,6 +319,8 @@ raft::expected<restore_plan, std::string> decode_plan(std::string_view record) {
     plan.number = read.value("number", std::uint64_t{0});
     plan.kinds = read.value("kinds", std::set<std::string>{});
     plan.paused = read.value("paused", std::set<std::string>{});
+    plan.paused_tenants = read.value("paused_tenants", plan.paused_tenants);
+    plan.freezes = read.value("freezes", false);
     for (const auto& [name, id] : read.value("ids", std::map<std::string, std::uint64_t>{})) {
       plan.ids.emplace(name, id);
     }

@@ -57,6 +57,10 @@ struct restore_plan {
   std::map<std::string, raft::group_id> ids{};
   /// The apps with one shard that are marked too, because that keeps their pauses.
   std::set<std::string> paused{};
+  /// Likewise the tenants of apps. Each may fail alone, so they are not among shards_in().
+  std::set<std::string> paused_tenants{};
+  /// The new states send and receive no messages until all are installed: restored_channels.hpp.
+  bool freezes = false;
   /// The number of its hold in the directory; 0 in a stored plan that pauses placement instead.
   std::uint64_t hold = 0;
   /// Empty if the groups' data may be discarded. Otherwise it identifies the client's backup, also
@@ -100,6 +104,10 @@ std::string missing_voter(const std::vector<restored_group>& groups,
 /// The groups by each name that they may have in a backup, which may know one only by its id.
 std::map<std::string, std::string> by_saved_name(const std::vector<std::string>& groups);
 std::vector<std::string> names_in(const restore_plan& plan);
+/// A name of the group that no later one can take.
+std::string address_in(const restore_plan& plan, const std::string& group);
+/// Moves these groups from the plan's `groups` to its `failed`.
+void fail_groups(restore_plan& plan, std::map<std::string, std::string> causes);
 
 struct placed_groups {
   std::vector<std::string> groups;    ///< by their names in the cluster
@@ -112,7 +120,7 @@ raft::expected<placed_groups, error> place_groups(const std::vector<std::string>
                                                   const node_status& now);
 
 /// Checks that the groups include all or none of the shards of each of the cluster's apps, and that
-/// the versions and the places of the handlers fit, and that kinds are kinds in both.
+/// the versions and the places of the handlers fit, and that kinds are the same in both.
 /// `apps` and `level` are those of the backup's head. Error: refused.
 error check_apps(const placement::directory& cluster, const std::vector<std::string>& saved,
                  const std::vector<codec::backup_app>& apps, std::uint32_t level = 0);

@@ -295,9 +295,12 @@ std::weak_ptr<const void> restore_steps::take_state(restored_group& wanted,
   }
   state.saved_term = saved->term;
   state.level_min = backup_.level();
+  const auto entry = node_.inside().groups->find(now.id);
+  if (!entry) return {};
+  state.is_frozen = plan_.freezes && entry->has_channels();
   // Any write would make the replica reject a state with accounts.
   const bool pauses = state.applied && plan_.origin.empty();
-  const command_pause paused(pauses ? node_.inside().groups->find(now.id) : nullptr);
+  const command_pause paused(pauses ? entry : nullptr);
   const auto taken = install_state(states_, now, state, backup_.reader(), is_stopped_);
   if (!taken) {
     log_failure(wanted.name, taken.error());

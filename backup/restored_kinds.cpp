@@ -280,8 +280,10 @@ raft::expected<std::map<std::string, std::string>, error> remove_other_tenants(
       "them and revoking their permissions",
       names.size(), names.front());
   const auto start = [&](const std::string& name) {
-    return start_change(
-        on, {codec::catalog_action::remove, codec::exact_group_name(name, groups.at(name))});
+    codec::catalog_request removal{codec::catalog_action::remove,
+                                   codec::exact_group_name(name, groups.at(name))};
+    removal.is_restored = true;  // an earlier attempt may have frozen its peers
+    return start_change(on, removal);
   };
   auto failed = change_each(names, start, [&](std::size_t /*ended*/) { return pause(); });
   if (failed) (*failed).merge(unchanged);

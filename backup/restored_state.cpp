@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "backup/restored_data.hpp"
+#include "codec/channel_rows.hpp"
 #include "codec/feature.hpp"
 #include "persistence/database/cluster_records.hpp"
 #include "persistence/database/snapshot_tables.hpp"
@@ -106,6 +107,23 @@ codec::group_level level_in(const std::vector<kept_record>& kept) {
   return codec::group_level::level_0;
 }
 
+/// A removal that has closed the old state has settled only that state's channels.
+void reset_channel_control(std::vector<kept_record>& kept, const wanted_state& wanted) {
+  constexpr char own = static_cast<char>(persistence::state_space::own);
+  auto found = std::ranges::find_if(
+      kept, [](const auto& r) { return r.space == own && r.key == codec::channel_control_key; });
+  if (found == kept.end() && !wanted.is_frozen) return;
+  if (found == kept.end()) {
+    found = kept.insert(found, {own, std::string(codec::channel_control_key), {}});
+  }
+  const auto stored = codec::decode_channel_control(found->value);
+  auto control = stored ? *stored : codec::channel_control{};
+  control.is_closing = false;
+  control.is_frozen = wanted.is_frozen;
+  control.restore = wanted.at.value();
+  found->value = codec::encode_row(control);
+}
+
 /// Reads a prepared snapshot back. These files become the state at the restored index, the only
 /// point at which no client can have written yet.
 status verify_prepared(const std::string& path, const codec::content_sum& saved) {
@@ -181,19 +199,23 @@ raft::expected<bool, error> has_own_data(const state_copies& states, raft::group
   return has_data && !states.is_unused(group);
 }
 
-std::string objection_to_state(const codec::backup_group& saved, codec::backup_reader& from) {
+raft::expected<bool, std::string> examine_state(const codec::backup_group& saved,
+                                                codec::backup_reader& from) {
   // Far below what a replica accepts, and far above what any cluster reaches.
   constexpr std::uint64_t number_max = std::uint64_t{1} << 60U;
   bool fits = saved.index.value() < number_max && saved.term.value() < number_max;
+  bool has_channels = false;
   for (bool has_more = true; has_more;) {
-    const auto more =
-        from.next_records([&](const auto& r) { fits = fits && belongs_in_backups(r); });
-    if (!more) return more.error();
+    const auto more = from.next_records([&](const codec::backup_record& r) {
+      fits = fits && belongs_in_backups(r);
+      has_channels |= is_in_space(r, persistence::state_space::own) && codec::is_channel_key(r.key);
+    });
+    if (!more) return raft::unexpected(more.error());
     has_more = *more;
   }
-  if (fits) return {};
-  return "the backup has a record, index or term of group " + saved.name +
-         " that no cluster writes";
+  if (fits) return has_channels;
+  return raft::unexpected("the backup has a record, index or term of group " + saved.name +
+                          " that no cluster writes");
 }
 
 raft::expected<persistence::rows_by_key, std::string> read_dependent_rows(
@@ -239,6 +261,7 @@ raft::expected<std::weak_ptr<const void>, std::string> install_state(
     std::erase_if(*kept, [&key](const auto& r) { return r.space == own && r.key == key; });
     (*kept).push_back({own, key, encode_restore_record({wanted.at, wanted.origin})});
   }
+  if (codec::supports(level, codec::feature::channels)) reset_channel_control(*kept, wanted);
   if (keys) {
     const auto rows = keys->revise(before, wanted.dependent, wanted.at, wanted.replaces_accounts);
     for (const auto& [key, value] : rows) {

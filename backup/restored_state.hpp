@@ -17,8 +17,10 @@ namespace troupe::groups {
 /// Whether the group's processor has written anything here other than cluster records.
 raft::expected<bool, error> has_own_data(const state_copies& states, raft::group_id group);
 
-/// Reads the rest of the group. Empty, or why no snapshot could be made of it.
-std::string objection_to_state(const codec::backup_group& saved, codec::backup_reader& from);
+/// Reads the rest of the group, and returns whether it has channels. The error says why no snapshot
+/// could be made of it.
+raft::expected<bool, std::string> examine_state(const codec::backup_group& saved,
+                                                codec::backup_reader& from);
 
 /// Reads the rest of the group, and returns its data with persistence::dependent_keys.
 raft::expected<persistence::rows_by_key, std::string> read_dependent_rows(
@@ -32,7 +34,8 @@ struct wanted_state {
   raft::term saved_term;
   std::uint32_t level_min = 0;  ///< of the group
   codec::group_level cluster_level = codec::oldest_live_level;
-  std::string origin{};  ///< see restore_plan::origin
+  std::string origin{};    ///< see restore_plan::origin
+  bool is_frozen = false;  ///< until a codec::thaw_channels with the number `at`
   /// Called once the snapshot is made, for state_premise::empty_at. Null if data may be discarded.
   std::function<raft::expected<raft::log_index, std::string>()> empty_at{};
 

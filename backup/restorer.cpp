@@ -21,9 +21,11 @@
 #include "backup/resharded_backup.hpp"
 #include "backup/restore_marks.hpp"
 #include "backup/restored_apps.hpp"
+#include "backup/restored_channels.hpp"
 #include "backup/restored_data.hpp"
 #include "backup/restored_kinds.hpp"
 #include "backup/restored_state.hpp"
+#include "backup/restored_tenants.hpp"
 #include "cluster/directory/cluster_directory.hpp"
 #include "codec/feature.hpp"
 #include "codec/group_name.hpp"
@@ -418,6 +420,7 @@ raft::expected<restore_progress, error> restorer::begin(wanted_restore wanted) {
   first_plan_.origin = wanted_.origin;
   first_plan_.hold = wanted_.hold;
   first_plan_.replaces_accounts = wanted_.replaces_accounts;
+  first_plan_.freezes = wanted_.freezes;
   first_plan_.failed = std::move(failed);
   absent_.clear();
   if (!wanted_.replace) {
@@ -524,12 +527,15 @@ raft::expected<restore_plan, std::string> restorer::with_number(restore_plan pla
     if (!finished) return raft::unexpected(finished.error());
     plan.finished = *std::move(finished);
   }
+  if (!marks_) return plan;
+  const auto of_tenants = find_paused_tenants(*node_, plan, [this] { return loop_.is_stopped(); });
+  if (loop_.is_stopped()) return raft::unexpected(std::string("the node is stopping"));
   const auto shards = shards_in(plan);
-  if (!marks_ || shards.empty()) return plan;
+  if (shards.empty() && plan.paused_tenants.empty()) return plan;
   const auto highest = marks_->highest(shards);
   if (!highest) return raft::unexpected(highest.error().message);
   // The time also passes a restore whose node failed before it had marked any shard.
-  plan.number = std::max(*highest + 1, now_ms);
+  plan.number = std::max({*highest + 1, of_tenants + 1, now_ms});
   return plan;
 }
 
@@ -543,6 +549,7 @@ raft::expected<std::vector<codec::backup_group>, std::string> restorer::prepare_
   std::vector<codec::backup_group> groups;
   std::set<std::string> names;
   std::vector<codec::backup_group> of_kinds;
+  with_channels_.clear();
   for (;;) {
     const auto saved = reader.next_group();
     if (!saved) return raft::unexpected(saved.error());
@@ -552,7 +559,9 @@ raft::expected<std::vector<codec::backup_group>, std::string> restorer::prepare_
     if (!names.insert(*target).second) {
       return raft::unexpected("the backup has group " + *target + " twice");
     }
-    if (auto why = objection_to_state(**saved, reader); !why.empty()) return raft::unexpected(why);
+    const auto has_channels = examine_state(**saved, reader);
+    if (!has_channels) return raft::unexpected(has_channels.error());
+    if (*has_channels) with_channels_.insert(*target);
     if (codec::is_of_kind(head->apps, *target)) {
       if ((*saved)->index.is_none()) continue;
       of_kinds.push_back(**saved);
@@ -638,6 +647,12 @@ std::string restorer::end_other_tenants(const std::vector<codec::backup_group>& 
   // Without --replace the group stays, because a removal could discard a write that has just come.
   const bool may_remove = plan.origin.empty();
   if (!may_remove) {
+    // Under another identity, it would send again what its peers have received.
+    for (const auto& [name, id] : others) {
+      if (!with_channels_.contains(name)) continue;
+      return "group " + name + " is not the saved one, whose messages depend on its identity: " +
+             "remove it, or use " + persistence::worded("--replace", "restore_options::replace");
+    }
     plan.ids.insert(others.begin(), others.end());
     std::erase_if(others, [&](const auto& group) { return !awaits_data(group.first, plan); });
   }
@@ -791,6 +806,10 @@ raft::expected<restore_plan, std::string> restorer::make_plan() {
     return raft::unexpected(plan.failed.begin()->second);
   }
   plan.has_records = codec::supports(agreed_level(*node_), codec::feature::closed_groups);
+  // A share's coordinator has decided. A state that is discarded may send a message at any time.
+  if (placed_ && codec::supports(agreed_level(*node_), codec::feature::channels)) {
+    plan.freezes = !with_channels_.empty() || plan.origin.empty();
+  }
   const auto now_ms = median_time_ms(*node_);
   auto why = mode() == placement::placement_mode::every_node ? plan_here(*groups, now_ms, plan)
                                                              : plan_shares(*groups, plan);
@@ -858,11 +877,15 @@ bool restorer::load_plan() {
 
 milliseconds restorer::advance(restore_plan& plan) {
   if (phase_ == phase::giving_way) return reopen_groups(plan);
-  if (phase_ != phase::unmarking && !keeps_hold(plan)) return between_changes;
-  if (phase_ == phase::marking && stop_apps(plan)) phase_ = phase::restoring;
+  if (phase_ <= phase::restoring && !keeps_hold(plan)) return between_changes;
+  if (phase_ == phase::marking && stop_apps(plan)) {
+    stop_paused_tenants(plan);
+    phase_ = phase::restoring;
+  }
   if (phase_ == phase::restoring) {
     return !plan.attempt.empty() && placed_ ? carry_out_placed(plan) : carry_out_here(plan);
   }
+  if (phase_ == phase::releasing && release_groups(plan)) phase_ = phase::unmarking;
   if (phase_ == phase::unmarking && mark_shards(plan, true)) finish(plan);
   return between_changes;
 }
@@ -876,6 +899,31 @@ bool restorer::stop_apps(restore_plan& plan) {
   const auto why = marks_->mark({plan.kept.begin(), plan.kept.end()}, plan.number, true);
   if (why.code != error_code::ok) wait_for(why.message);
   return why.code == error_code::ok;
+}
+
+void restorer::stop_paused_tenants(const restore_plan& plan) {
+  const auto failed = mark_tenants(*node_, plan, false, [this] { return loop_.is_stopped(); });
+  if (failed.empty()) return;
+  actors::log_warning("restoring a backup: the pauses of {} tenant(s) may end, such as {}: {}",
+                      failed.size(), failed.begin()->first, failed.begin()->second);
+}
+
+bool restorer::release_groups(restore_plan& plan) {
+  if (!placed_) return true;  // other shares may still have old states
+  const auto is_stopped = [this] { return loop_.is_stopped(); };
+  auto failed = mark_tenants(*node_, plan, true, is_stopped);
+  for (auto& [name, cause] : failed) {
+    cause.insert(0, "it stays stopped until the restore is repeated: ");
+  }
+  if (plan.freezes) failed.merge(thaw_restored(*node_, plan, is_stopped));
+  if (is_stopped()) return false;
+  for (auto& [name, cause] : plan.failed) {
+    if (plan.groups.empty() || !with_channels_.contains(name)) continue;
+    cause += "; it exchanges messages with other groups, so restore all of them again with " +
+             persistence::worded("--replace", "restore_options::replace");
+  }
+  fail_groups(plan, std::move(failed));
+  return true;
 }
 
 bool restorer::check_marked_apps(restore_plan& plan) {
@@ -921,7 +969,7 @@ milliseconds restorer::carry_out_here(restore_plan& plan) {
   show_restored(now.restored);
   wait_for(std::move(now.obstacle));
   if (!now.is_done) return poll_interval;
-  phase_ = phase::unmarking;
+  phase_ = phase::releasing;
   return {};
 }
 
@@ -931,7 +979,7 @@ milliseconds restorer::carry_out_placed(restore_plan& plan) {
   if (now) show_restored(now->restored);
   wait_for(now ? now->obstacle : now.error().message);
   if (now && now->is_done) {
-    phase_ = phase::unmarking;
+    phase_ = phase::releasing;
     return {};
   }
   const auto pause = now && now->obstacle.empty() ? poll_interval : between_changes;

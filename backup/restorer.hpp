@@ -70,6 +70,7 @@ struct wanted_restore {
   std::uint64_t hold = 0;                       ///< likewise
   std::string origin{};                         ///< likewise
   bool replaces_accounts = false;               ///< see restore_plan
+  bool freezes = false;                         ///< only of a share: see restore_plan
 };
 
 class restorer {
@@ -116,7 +117,7 @@ class restorer {
 
  private:
   /// Of an accepted backup. Each phase is repeated until it is complete.
-  enum class phase : std::uint8_t { marking, restoring, unmarking, giving_way };
+  enum class phase : std::uint8_t { marking, restoring, releasing, unmarking, giving_way };
 
   [[nodiscard]] std::string incoming() const { return directory_ + "/incoming"; }
   [[nodiscard]] std::string accepted() const { return directory_ + "/accepted"; }
@@ -178,6 +179,9 @@ class restorer {
   [[nodiscard]] bool mark_shards(const restore_plan& plan, bool is_finished);
   /// Marks the shards, and releases the apps that must keep their data.
   [[nodiscard]] bool stop_apps(restore_plan& plan);
+  void stop_paused_tenants(const restore_plan& plan);
+  /// Thaws the groups, and finishes the marks of tenants. False if the node is stopping.
+  [[nodiscard]] bool release_groups(restore_plan& plan);
   /// Takes those apps out of the plan, and stores it.
   [[nodiscard]] bool check_marked_apps(restore_plan& plan);
   /// See restore_plan::finished.
@@ -216,7 +220,8 @@ class restorer {
 
   // Only the loop uses these.
   std::optional<restore_plan> plan_;
-  std::optional<restore_steps> steps_;  ///< refers to `plan_`
+  std::optional<restore_steps> steps_;   ///< refers to `plan_`
+  std::set<std::string> with_channels_;  ///< in the last backup that was checked
   phase phase_ = phase::marking;
   std::string gives_way_for_;
   actors::loop_actor loop_{"restorer", actors::loop_actor::runs::detached};

@@ -1,6 +1,7 @@
 #include "backup/state_copies.hpp"
 
 #include "cluster/directory/cluster_directory.hpp"
+#include "cluster/placement/directory/tenant_apps.hpp"
 #include "node/node_internals.hpp"
 #include "persistence/durable_file.hpp"
 
@@ -44,7 +45,8 @@ bool is_shard_of_app(node& on, raft::group_id group) {
   bool is_shard = false;
   on.inside().cluster->read([&](const placement::directory& state) {
     const auto* const record = placement::lookup(state.groups, group);
-    is_shard = record != nullptr && state.apps.contains(record->app) && !state.is_kind(record->app);
+    is_shard = record != nullptr && state.apps.contains(record->app) &&
+               (!state.is_kind(record->app) || placement::has_tenants(state, record->app));
   });
   return is_shard;
 }

@@ -41,7 +41,8 @@ class state_copies {
   std::shared_ptr<node> node_;
 };
 
-/// By the node's view of the directory, so also if no node has the app's code.
+/// By the node's view of the directory, so also if no node has the app's code. An app's tenant is
+/// a shard too.
 bool is_shard_of_app(node& on, raft::group_id group);
 
 }  // namespace troupe

@@ -23,10 +23,10 @@ error enable_recovery(node& on);
 
 /// Writes all groups to a file, which appears only when it is complete. It has every write that was
 /// acknowledged before the call. Each group is consistent by itself, and so are the shards of an
-/// app together. Errors: storage_failed; no_leader; refused if the backup may be missing writes to
-/// the groups that the message names, as when one had no leader for `timeout`. That backup has
-/// their best replicas and can be restored. It is written to `file` + ".incomplete", so that it
-/// replaces no complete one.
+/// app, and the groups that send messages to each other, together. Errors: storage_failed;
+/// no_leader; refused if the backup may be missing writes to the groups that the message names, as
+/// when one had no leader for `timeout`. That backup has their best replicas and can be restored.
+/// It is written to `file` + ".incomplete", so that it replaces no complete one.
 error back_up(node& on, const std::string& file,
               std::chrono::milliseconds timeout = std::chrono::seconds{30});
 
@@ -36,7 +36,8 @@ struct restore_options {
   bool replace = false;  ///< discard the data that these groups have; otherwise that is an error
   std::chrono::milliseconds timeout = std::chrono::hours{1};
   /// Restores the one group in `only` under this name, such as "tenant:acme-monday", and without
-  /// its clients' sessions. It must be of the same kind, or both must be fixed groups.
+  /// its clients' sessions and unsent messages. It must be of the same kind, or both must be fixed
+  /// groups. An app's tenant cannot be renamed.
   std::string as{};
   /// Also takes a server's accounts back to the backup's, which revives the passwords, users and
   /// permissions that have ended since. Otherwise accounts that are newer than those are kept.
@@ -54,7 +55,8 @@ struct restore_options {
 error restore(node& on, const std::string& file, const restore_options& options = {});
 
 /// A restored app of durable actors is stopped, because the cluster that it was saved from may
-/// still run its timers and effects. Call this once that cluster is gone. May be repeated.
+/// still run its timers and effects. Call this once that cluster is gone. It starts all shards or
+/// tenants, and may be repeated.
 error start_app(node& on, const std::string& app);
 
 struct rescue_options {

@@ -80,6 +80,7 @@ std::string backup_assembly::take(job_message kind, std::string_view body) {
   if (kind == job_message::waiting) return {};
   if (is_finished_) return malformed_stream;
   if (kind == job_message::part) return add_part(body);
+  if (kind == job_message::restart) return restart();
   if (kind == job_message::again) {
     return go_back() ? "" : "a group must be read again, but its start is written already";
   }
@@ -106,6 +107,19 @@ std::string backup_assembly::take_fields(job_message kind, const nlohmann::json&
   auto why = write(writer_.end());
   is_finished_ = why.empty();
   return why;
+}
+
+std::string backup_assembly::restart() {
+  order_.head.reset();
+  order_.saved = 0;
+  order_.earlier.clear();  // their file is read only forwards
+  kept_writer_ = {};
+  kept_bytes_ = 0;
+  held_ms_.clear();
+  outcomes_ = of_kinds_ = {};
+  if (go_back()) return {};
+  return "groups that send messages to each other must all be read again, but some are written "
+         "already; make the backup again";
 }
 
 std::string backup_assembly::begin(const nlohmann::json& fields) {

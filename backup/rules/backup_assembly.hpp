@@ -97,6 +97,7 @@ class backup_assembly {
   };
 
   std::string take_fields(job_message kind, const nlohmann::json& fields);
+  std::string restart();
   std::string begin(const nlohmann::json& fields);
   std::string begin_app(const nlohmann::json& fields);
   std::string begin_group(const nlohmann::json& fields);

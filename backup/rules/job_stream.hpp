@@ -12,8 +12,8 @@ namespace troupe::groups {
 /// A request's `timeout_ms` counts up to this.
 inline constexpr std::chrono::hours job_timeout_max{24};
 
-/// A `part` has bytes, `waiting` and `again` have nothing, and all others a JSON object. On the
-/// wire: do not change.
+/// A `part` has bytes, `waiting`, `again` and `restart` have nothing, and all others a JSON object.
+/// On the wire: do not change.
 enum class job_message : char {
   waiting = 'w',   ///< the node is still at work
   head = 'h',      ///< of a backup that begins
@@ -22,6 +22,7 @@ enum class job_message : char {
   group = 'g',     ///< its parts follow, unless it is empty or unchanged
   part = 'p',      ///< see backup/pinned_views.hpp
   again = 'x',     ///< the unfinished group or app is sent again from its start
+  restart = 's',   ///< the whole backup is sent again, with a new head
   progress = 'r',  ///< of a rescue
   end = 'z',       ///< the job is finished. A stream without this message is not.
   failure = 'f',   ///< in place of `end`

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "codec/channel_rows.hpp"
 #include "codec/group_name.hpp"
 #include "persistence/database/state_keys.hpp"
 #include "persistence/session_keys.hpp"
@@ -15,8 +16,13 @@ std::string objection_to_name(const codec::backup_head& head, const std::string&
   const std::string app(codec::app_of_shard(group));
   const bool is_of_kind = codec::is_of_kind(head.apps, group);
   if (is_of_kind && app == group) return group + " is a kind; name one of its groups";
-  if (!is_of_kind && std::ranges::count(head.apps, app, &codec::backup_app::name) > 0) {
+  const auto saved = std::ranges::find(head.apps, app, &codec::backup_app::name);
+  if (saved != head.apps.end() && !is_of_kind) {
     return app + " is an app, whose actors and messages depend on its name";
+  }
+  if (saved != head.apps.end() && saved->has_tenants) {
+    return group + " is a tenant of an app, and its name is part of its actors' keys. To keep " +
+           "the current data, restore it under its own name into another cluster";
   }
   if (std::ranges::count(head.groups, group) == 0) return "the backup has no group " + group;
   if (new_name == group) return "the new name is the same as the old one";
@@ -59,7 +65,7 @@ std::string renamed_backup::next_frames() {
     std::string records;
     const auto more = original_.next_records([&](const codec::backup_record& r) {
       const bool is_own = r.space == static_cast<char>(persistence::state_space::own);
-      if (is_own && persistence::is_session_key(r.key)) return;
+      if (is_own && (persistence::is_session_key(r.key) || codec::is_channel_key(r.key))) return;
       sum_.add(r);
       codec::append_record(records, r);
     });

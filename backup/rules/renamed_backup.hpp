@@ -1,5 +1,5 @@
 // renamed_backup: reads one group of a backup as a backup of its own, under another name and
-// without its clients' sessions. Independent of files and clusters.
+// without its clients' sessions and its channels. Independent of files and clusters.
 #pragma once
 
 #include <cstddef>

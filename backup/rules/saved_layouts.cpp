@@ -8,6 +8,7 @@ namespace troupe::groups {
 nlohmann::json describe_layout(const codec::backup_app& kind) {
   auto shown = nlohmann::json::object();
   if (kind.has_zones) shown["has_zones"] = true;
+  if (kind.has_tenants) shown["has_tenants"] = true;
   if (kind.layout != codec::kind_layout{}) {
     shown["placement"] = {{"replicas", kind.layout.replicas},
                           {"zones", kind.layout.zones},
@@ -23,6 +24,7 @@ void read_layout(const nlohmann::json& shown, codec::backup_app& kind) {
                  {zones.begin(), zones.end()},
                  layout.value("one_per_zone", false)};
   kind.has_zones = shown.value("has_zones", false) || !zones.empty();
+  kind.has_tenants = shown.value("has_tenants", false);
 }
 
 }  // namespace troupe::groups

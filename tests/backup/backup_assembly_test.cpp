@@ -99,6 +99,24 @@ std::string take_all(backup_assembly& backup, const messages& all) {
 
 }  // namespace
 
+TEST_CASE("a restart discards all that was saved and reported, which a pipe cannot", "[channels]") {
+  auto first = stream_after(0, "1", true);
+  first.pop_back();
+  first.emplace_back(job_message::note, R"({"name":"kv","warning":"old","doubt":true})");
+  first.emplace_back(job_message::restart, "");
+  memory_output file;
+  backup_assembly backup(file, {}, 9);
+  REQUIRE(take_all(backup, first + stream_after(0, "2", true)) == "");
+  CHECK(contents_of(file.bytes) == names{"shop:0=2", "shop:1=2", "kv=2", "tenant:a=2"});
+  CHECK(backup.outcomes().summary("saved") == "2 groups saved");
+  CHECK(backup.doubts().empty());
+
+  memory_output pipe;
+  pipe.is_pipe = true;
+  backup_assembly piped(pipe, {}, 9);
+  CHECK_THAT(take_all(piped, first), Catch::Contains("make the backup again"));
+}
+
 TEST_CASE("a stream that is cut anywhere is no backup, and continues after a whole group or app") {
   const auto first = stream_after(0, "1", true);
   for (std::size_t cut = 0; cut < first.size(); ++cut) {

@@ -30,7 +30,7 @@ codec::backup_reader::source bytes_of(std::string file) {
   };
 }
 
-/// Each group has a note, a session and a version.
+/// Each group has a note, a channel, a session and a version.
 std::string backup_of(const codec::backup_head& head) {
   codec::backup_writer writer;
   auto file = writer.begin(head);
@@ -38,8 +38,10 @@ std::string backup_of(const codec::backup_head& head) {
     file += writer.begin_group({group, raft::log_index{5}, raft::term{1}});
     codec::content_sum sum;
     std::string records;
-    for (const codec::backup_record r :
-         {codec::backup_record{'d', "note", group}, {'o', "ss1", "x"}, {'o', "version", "2"}}) {
+    for (const codec::backup_record r : {codec::backup_record{'d', "note", group},
+                                         {'o', "crokv", "x"},
+                                         {'o', "ss1", "x"},
+                                         {'o', "version", "2"}}) {
       sum.add(r);
       codec::append_record(records, r);
     }
@@ -184,7 +186,7 @@ TEST_CASE("a backup records the IDs of a kind's groups only from level 8") {
   CHECK(backup_contents(survey, {}).value().has_ids);
 }
 
-TEST_CASE("a renamed group keeps its data and version, but not its sessions") {
+TEST_CASE("a renamed group keeps its data and version, but not its sessions and channels") {
   const auto file = backup_of(backup_contents(mixed_cluster(), {}).value());
   renamed_backup renamed(bytes_of(file), "tenant:a", "tenant:copy");
   REQUIRE(renamed.begin() == "");
@@ -211,6 +213,15 @@ TEST_CASE("a renamed group keeps its data and version, but not its sessions") {
                                       {"kv", "tenant:a", "another fixed group"}}) {
     CHECK_THAT(renamed_backup(bytes_of(file), from, to).begin(), Catch::Contains(why));
   }
+}
+
+TEST_CASE("a tenant of an app cannot be renamed", "[tenants]") {
+  auto survey = mixed_cluster();
+  survey.level = 8;
+  std::ranges::find(survey.apps, "tenant", &codec::backup_app::name)->has_tenants = true;
+  const auto file = backup_of(backup_contents(survey, {}).value());
+  CHECK_THAT(renamed_backup(bytes_of(file), "tenant:a", "tenant:copy").begin(),
+             Catch::Contains("is a tenant of an app"));
 }
 
 TEST_CASE("a rescue begins with the directory, and then takes each group by its ID") {

@@ -50,6 +50,9 @@ TEST_CASE("a pinned shard is exported stopped, in parts, without the records of 
   }
   CHECK(shard.part(3)->front() == 'e');
   CHECK_FALSE(shard.part(4));
+  const auto end = shard.part(3).value();
+  for (const std::uint64_t number : {0, 1, 2}) REQUIRE(shard.part(number));
+  CHECK(shard.part(3).value() == end);
 
   codec::backup_reader reader([&file](std::size_t bytes) {
     auto piece = file.substr(0, bytes);

@@ -89,6 +89,19 @@ TEST_CASE("restore plan: an app needs all its shards and a supported version") {
   CHECK(groups::check_apps(cluster, {"bank"}, {}).code == error_code::ok);
 }
 
+TEST_CASE("restore plan: it keeps its freeze and its paused tenants", "[channels]") {
+  groups::restore_plan plan{.backup = "b",
+                            .groups = {wanted("log:a"), wanted("log:b")},
+                            .kinds = {"log"},
+                            .paused_tenants = {"log:a"},
+                            .freezes = true};
+  CHECK(groups::decode_plan(groups::encode_plan(plan)).value() == plan);
+  CHECK(groups::shards_in(plan).empty());
+  groups::fail_groups(plan, {{"log:a", "why"}});
+  CHECK(groups::names_in(plan) == std::vector<std::string>{"log:b"});
+  CHECK(plan.failed.at("log:a") == "why");
+}
+
 TEST_CASE("restore plan: an app with another shard count gets the shards of the cluster") {
   placement::directory cluster;
   cluster.apps["bank"] = {"bank", 2, 1};

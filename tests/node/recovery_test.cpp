@@ -1,4 +1,5 @@
 // Backup, restore and rescue in a program that embeds its nodes.
+#include "tests/node/backup_path.hpp"
 #include "tests/node/tenant_cluster.hpp"
 
 namespace recovery_test {
@@ -8,18 +9,6 @@ using namespace troupe;
 using namespace troupe::testing;
 using namespace std::chrono_literals;
 using raft::node_id;
-
-struct backup_path {
-  backup_path() = default;
-  backup_path(const backup_path&) = delete;
-  backup_path& operator=(const backup_path&) = delete;
-  ~backup_path() {
-    std::filesystem::remove(path);
-    std::filesystem::remove(incomplete_path);
-  }
-  const std::string path = "/tmp/troupe-recovery-" + std::to_string(getpid()) + ".backup";
-  const std::string incomplete_path = path + ".incomplete";
-};
 
 void fill(tenant_cluster& c) {
   c.create("tenant:a");

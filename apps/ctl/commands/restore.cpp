@@ -421,6 +421,11 @@ class restore_run {
       const auto stopped = stopped_text(app.name);
       if (!stopped.empty()) summary.append("; ").append(app.name).append(stopped);
     }
+    for (const auto& kind : kinds_) {
+      if (!kind.has_tenants || left_out.contains(kind.name)) continue;
+      const auto stopped = stopped_text(kind.name);
+      if (!stopped.empty()) summary.append("; a tenant of ").append(kind.name).append(stopped);
+    }
     // A pause that was kept is a write, also to an app that the backup's head does not list.
     const bool may_be_paused = !apps_.empty() || !check.written.empty();
     for (const auto& app : may_be_paused ? listed_apps() : json::array()) {
