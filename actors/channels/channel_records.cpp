@@ -39,6 +39,10 @@ void visit_queue(const state_view& own, const codec::channel_control& control,
     auto message = readable_row(codec::decode_queued_message({nullptr, value}));
     if (message.sequence < first_sequence_at(control.thawed_at)) {
       message.as_of = std::min(message.as_of, control.removals_at_thaw);
+      // In a new cluster, `as_of` cannot show that the bound tenant has a successor.
+      if (message.content.kind != codec::content_kind::returned) {
+        message.returns_to = row.bound.value_or(codec::tenant_id{});
+      }
     }
     const bool is_last = message.sequence == row.sent;
     return visit(message) && !is_last;

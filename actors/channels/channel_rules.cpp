@@ -178,6 +178,9 @@ class channel_step {
     if (message.previous > received && !message.is_head) {
       return channel_reply{.outcome = channel_outcome::out_of_order};
     }
+    if (received == 0 && !may_bind_to_sender(message)) {
+      return channel_waits("the group must first sort out its own messages for the sender's name");
+    }
     // Returns have no limit, so a sender that takes none must be slowed down. The group with the
     // shorter queue always accepts, so two groups never wait for each other.
     if (!has_reached(summary.queued, channel_queue_max, channel_backlog_factor))
@@ -206,7 +209,24 @@ class channel_step {
     }
     records_.receive(message.sender, message.sender_tenant, message.sequence,
                      message.previous != received);
+    if (received == 0) bind_to_sender(message);
     return {};
+  }
+
+  /// False while messages that may be for the sender's predecessor are queued for its name.
+  bool may_bind_to_sender(const codec::channel_message& first) {
+    const auto& row = records_.outgoing(first.sender);
+    return row.bound == first.sender_tenant || row.queued.count == 0;
+  }
+
+  /// A response must reach the sender, although `removals_seen` may be older than its creation.
+  void bind_to_sender(const codec::channel_message& first) {
+    auto row = records_.outgoing(first.sender);
+    if (std::exchange(row.bound, first.sender_tenant) == first.sender_tenant) return;
+    if (row.sent == 0) row.sent = row.acknowledged = 1;  // or the row would not be stored
+    row.base = row.acknowledged;
+    row.proof = {};
+    records_.store(std::move(row));
   }
 
   void return_to_sender(const codec::channel_message& message, const reply& rejection) {

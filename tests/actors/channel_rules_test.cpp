@@ -210,6 +210,8 @@ TEST_CASE_METHOD(two_groups, "a returned command may exceed the limit, up to a b
 
 TEST_CASE_METHOD(two_groups, "of two groups with backlogs, the shorter one accepts", "[channels]") {
   auto message = send("b<x").at(0);
+  b.apply("a<y");
+  b.bind(a);
   pretend_queued(b, "a", times_limit(actors::channel_backlog_factor));
   CHECK(b.outcome_of(message) == outcome::later);
   message.sender_queue = times_limit(actors::channel_backlog_factor);
@@ -285,13 +287,16 @@ TEST_CASE_METHOD(two_groups, "a message for a removed tenant never reaches the n
 TEST_CASE_METHOD(two_groups, "a return for a removed tenant never reaches the next", "[channels]") {
   channel_rig next("a", 3);
   const bool is_head = GENERATE(true, false);
-  if (!is_head) b.apply("a<first");
+  if (!is_head) {
+    b.apply("a<first");
+    b.bind(a);
+  }
   a.apply("b<no");
   a.deliver(b);
   b.apply("a<last");
   if (is_head) {
     CHECK(b.bind(next) == outcome::mismatch);
-    b.run(codec::give_back{"a", {}, b.queue("a").messages.at(0).sequence});
+    b.run(codec::give_back{"a", a.tenant, b.queue("a").messages.at(0).sequence});
   }
   b.deliver(next);
   CHECK(next.got == (is_head ? texts{"b: last"} : texts{"b: first", "b: last"}));
@@ -316,6 +321,18 @@ TEST_CASE_METHOD(two_groups, "a forgotten sender's late message is not applied",
   CHECK(b.run(c.messages_for("b").at(0)).fence == b.summary().fence);
   c.deliver(b);
   CHECK(b.got == texts{"a: x", "c: z"});
+}
+
+TEST_CASE_METHOD(two_groups, "a first message binds the row for its response", "[channels]") {
+  const auto first = send("b<a<response").at(0);
+  b.apply("a<earlier");
+  CHECK(b.outcome_of(first) == outcome::later);
+  b.run(codec::give_back{"a", {}, b.queue("a").row.sent});
+  CHECK(b.outcome_of(first) == outcome::done);
+  CHECK(b.queue("a").row.bound == a.tenant);
+  a.run(b.messages_for("a").at(0));
+  CHECK(a.got == texts{"b: response"});
+  CHECK(a.summary().gaps == 0);
 }
 
 TEST_CASE("a sweep is due at 64 rows, and then when they have doubled", "[channels]") {
@@ -361,6 +378,7 @@ TEST_CASE_METHOD(two_groups, "a frozen group only queues, and its thaw stops lat
   const auto thawed = b.run(codec::thaw_channels{5}).summary;
   CHECK(b.run(codec::thaw_channels{5}).summary == thawed);
   CHECK(b.outcome_of(late) == outcome::stale_proof);
+  b.bind(a);
   a.deliver(b);
   CHECK(b.got == texts{"a: x"});
 }
