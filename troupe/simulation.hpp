@@ -1,6 +1,6 @@
 // simulation: a cluster on the calling thread, in virtual time, with its state in memory. It runs
-// the real Raft core, processor hosts, sessions, shard, driver and client retries; the network,
-// disks and clocks are models. Independent of test frameworks.
+// the real Raft core, processor hosts, sessions, channels, shard, driver and client retries; the
+// network, disks, clocks and the directory of groups are models. Independent of test frameworks.
 //
 // The same seed and the same calls give the same run. After each log entry it compares the writes
 // and responses of all replicas, also when a restarted node replays its log, and throws failure if
@@ -30,11 +30,12 @@ kind_definition actor_definition_of(const std::string& name, Make make);
 
 namespace troupe::durable {
 class shard;
+class simulated_catalog;
 class simulated_cluster;
+class simulated_member;
 class simulation_hooks;
 struct commit_summary;
 struct simulated_backup;
-struct simulated_program;
 
 template <class Request, class Handler>
 effect_definition define_stub(Handler handler) {
@@ -59,10 +60,10 @@ struct simulation_options {
   /// every node holds every shard.
   int replicas = 0;
   random_seed seed{};
-  /// Sometimes runs an effect twice and proposes a driver's command twice, as overlapping leaders
-  /// would.
+  /// Sometimes runs an effect twice, and proposes the command of a driver or a channel again later,
+  /// as overlapping leaders would.
   bool repeats = true;
-  /// Internal: replaces the shard, to change its limits or to plant a bug.
+  /// Internal: replaces a hashed shard, to change its limits or to plant a bug.
   std::function<std::shared_ptr<durable::shard>(std::shared_ptr<const durable::app_definition>,
                                                 std::function<void(const durable::commit_summary&)>,
                                                 std::uint32_t index)>
@@ -78,15 +79,17 @@ struct recorded_effect {
   int attempts = 0;
 };
 
-class simulation final : public test_cluster {
+/// Each group counts as a shard, in the order of creation, so a removal renumbers the later ones.
+class simulation final : public test_cluster, private group_catalog {
  public:
-  /// All return when every shard has a leader.
+  /// Without a group; see add().
+  explicit simulation(const simulation_options& options = {});
+  /// The others return when every shard has a leader. With shard_per_tenant() there is none yet.
   explicit simulation(const app& tested, const simulation_options& options = {});
   /// For a plain processor. `make` must return a new object whenever a node starts.
   explicit simulation(std::function<std::shared_ptr<processor>()> make,
                       const simulation_options& options = {});
-  /// For one group of a kind, named `KIND:KEY`. Groups do not affect each other, so one stands for
-  /// all. To create and remove them, use testing::processes.
+  /// For a kind and its first group, named `KIND:KEY`.
   simulation(const processor_factory& make, const std::string& group,
              const simulation_options& options = {});
   /// The same with a kind_definition, also one from actor_kind(). The group's ID is 1.
@@ -97,17 +100,45 @@ class simulation final : public test_cluster {
   /// The actor and its children run in virtual time, so none of them may be detached or blocking.
   template <class Make>
   simulation(const std::string& group, Make make, const simulation_options& options = {})
-      : test_cluster(options.nodes, options.zones, options.replicas, options.seed),
-        options_(options) {
-    create_group(groups::actor_definition_of(group, std::move(make)), group);
+      : simulation(options, nullptr) {
+    add_first(group, [make = std::move(make)](const std::string& name) {
+      return groups::actor_definition_of(name, make);
+    });
     start_all();
   }
   ~simulation() override;
 
+  // These add to every node, like the functions of a node. A simulation of an app takes none.
+
+  /// A group that is on every node. Returns when it has a leader.
+  void add(std::function<std::shared_ptr<processor>()> make);
+  /// Likewise; `make` is the last argument of add_actor() or add_actor_processor().
+  template <class Make>
+  void add_actor(const std::string& group, Make make) {
+    add_fixed(group, groups::actor_definition_of(group, std::move(make)));
+  }
+  /// A kind, also one from actor_kind(). It has no group until catalog() creates one.
+  void add(const kind_definition& kind);
+
+  using test_cluster::group;
+  /// Its commands have this command::caller. The group need not exist yet.
+  [[nodiscard]] troupe::group group(const std::string& name, const std::string& caller = {});
+  using test_cluster::leader;
+  [[nodiscard]] int leader(const std::string& group) { return leader(shard_of(group)); }
+  using test_cluster::shard_of;
+  [[nodiscard]] int shard_of(const std::string& group) const;
+  /// Creates, removes and lists the groups of kinds, and an app's tenants. Pass its futures to
+  /// await(). It rejects place_kind() and set_quota().
+  [[nodiscard]] group_catalog& catalog() { return *this; }
+
   bool run_until(const std::function<bool()>& is_done, duration timeout) override;
+  [[nodiscard]] pending_work pending() override;
   [[nodiscard]] int shards() const override;
   /// The nodes that hold the shard. Replicas never move in a simulation.
   [[nodiscard]] std::vector<int> replicas_of(int shard) const;
+  [[nodiscard]] std::vector<int> replicas_of(const std::string& group) const {
+    return replicas_of(shard_of(group));
+  }
 
   /// The true time. It starts at the same date in every simulation.
   [[nodiscard]] time_point now() const;
@@ -143,10 +174,12 @@ class simulation final : public test_cluster {
   using backup_ptr = std::shared_ptr<const durable::simulated_backup>;
   /// A consistent copy of all shards, which need a leader. Runs the simulation.
   [[nodiscard]] backup_ptr backup();
-  /// Replaces all nodes by a new cluster with this state. An app is then stopped until start_app().
+  /// Replaces all nodes by a new cluster with these groups and states. An app is then stopped until
+  /// start_app().
   void restore(const backup_ptr& from);
   /// Restores into this cluster, as `troupectl restore --replace` does. A node that is paused or
-  /// down keeps its old state until it catches up. An app with several shards is then stopped.
+  /// down keeps its old state until it catches up. An app with hashed shards is then stopped
+  /// if it has several. A removed group comes back, and one that the backup does not name stays.
   /// With `shards_done`, the restore stays unfinished after that many shards.
   void restore_in_place(const backup_ptr& from, std::optional<int> shards_done = {});
   void start_app();
@@ -161,6 +194,16 @@ class simulation final : public test_cluster {
   [[nodiscard]] durable::simulated_cluster& cluster() const { return *cluster_; }
 
  private:
+  using definer = std::function<kind_definition(const std::string& group)>;
+
+  /// The nodes are down. `tested` may be null.
+  simulation(const simulation_options& options, const app* tested);
+
+  void ask_catalog(const codec::catalog_request& request, duration timeout,
+                   completion done) override;
+  [[nodiscard]] int shard_of_key(std::string_view type, std::string_view key,
+                                 std::string_view separator) const override;
+  [[nodiscard]] bool is_idle() override;
   [[nodiscard]] bool is_running(int node) override;
   void start_node(int node) override;
   void kill_node(int node) override;
@@ -170,19 +213,33 @@ class simulation final : public test_cluster {
   [[nodiscard]] std::vector<recorded_effect<std::string>> encoded_effects(
       const std::string& name) const;
   void add_stub(durable::effect_definition added);
-  void create_cluster(const std::string& name, const durable::simulated_program& program);
-  void create_group(const kind_definition& defined, const std::string& group);
+  /// Adds the group, and its kind if it has one.
+  void add_first(const std::string& group, const definer& define);
+  void add_fixed(const std::string& group, const kind_definition& defined);
   void start_all();
   void command_shard(int shard, const durable::shard_command& command);
-  void check_backup(const backup_ptr& from) const;
+  /// The cluster's number for the shard, which no removal changes.
+  [[nodiscard]] std::uint32_t number_of(int shard) const;
   /// Waits for a leader that has applied every acknowledged command.
-  [[nodiscard]] int ready_leader(int shard);
-  /// Null if the shards' states do not belong together.
-  [[nodiscard]] backup_ptr try_backup();
+  [[nodiscard]] durable::simulated_member& ready_leader(std::uint32_t number);
+
+  // These three return false if the states do not belong together.
+  [[nodiscard]] bool try_to_save_shards(durable::simulated_backup& saved);
+  [[nodiscard]] bool try_to_save_groups(durable::simulated_backup& saved);
+  [[nodiscard]] bool pin_groups(durable::simulated_backup& saved);
+  void command_channels(std::uint32_t number, const raft::bytes& command);
+  void check_backup(const backup_ptr& from) const;
+  /// The number for each saved group. Creates the missing ones, in place of any later tenant.
+  [[nodiscard]] std::vector<std::uint32_t> groups_for(const durable::simulated_backup& from,
+                                                      bool is_in_place);
+  void replace_shards(const durable::simulated_backup& from, std::optional<int> shards_done);
+  void thaw(const std::vector<std::uint32_t>& numbers);
 
   simulation_options options_;
   std::shared_ptr<durable::simulated_cluster> cluster_;
+  std::unique_ptr<durable::simulated_catalog> catalog_;
   std::shared_ptr<durable::app_client> client_;
+  std::uint64_t restores_ = 0;
 };
 
 }  // namespace troupe::testing

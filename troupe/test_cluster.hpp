@@ -9,6 +9,7 @@
 #include <memory>
 #include <stdexcept>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -32,7 +33,7 @@ struct random_seed {
   std::uint64_t value;
 };
 
-/// The work that an app has not finished.
+/// The work that an app has not finished. Processors have only messages.
 struct pending_work {
   std::uint64_t messages = 0;  ///< one for another shard counts until shortly after it is handled
   std::uint64_t timers = 0;
@@ -40,7 +41,7 @@ struct pending_work {
   std::uint64_t dead_letters = 0;
 };
 
-/// One app or processor. Nodes and zones are numbered from 1, shards from 0. Use it from one
+/// One app, or processors. Nodes and zones are numbered from 1, shards from 0. Use it from one
 /// thread, and not from a callback. Any method may throw failure.
 class test_cluster {
  public:
@@ -86,7 +87,7 @@ class test_cluster {
   result query(std::string request, const query_options& options = {});
 
   /// The sum over the shards, which all need a leader.
-  [[nodiscard]] pending_work pending();
+  [[nodiscard]] virtual pending_work pending();
   /// Runs until the app has no queued message and no unfinished effect; false after `timeout`.
   [[nodiscard]] bool drain(duration timeout = std::chrono::minutes{1});
 
@@ -102,13 +103,12 @@ class test_cluster {
   /// Node 1 is in zone 1, node 2 in zone 2, and so on in turn.
   [[nodiscard]] int zone_of(int node) const;
   [[nodiscard]] std::vector<int> nodes_in_zone(int zone) const;
-  /// 1 for a plain processor.
+  /// Each tenant, and each group of a plain processor, counts as one.
   [[nodiscard]] virtual int shards() const = 0;
   template <class Actor>
   [[nodiscard]] int shard_of(const troupe::ref<Actor>& actor) const {
-    const auto count = static_cast<std::uint32_t>(shards());
-    const auto separator = durable::declared_separator::of<Actor>();
-    return static_cast<int>(durable::shard_of(Actor::troupe_name(), actor.key(), count, separator));
+    return shard_of_key(Actor::troupe_name(), actor.key(),
+                        durable::declared_separator::of<Actor>());
   }
   /// The running node that leads the shard in the highest term. Waits up to a minute for an
   /// election.
@@ -143,6 +143,10 @@ class test_cluster {
   [[noreturn]] void fail(const std::string& what) const;
   void check_node(int node) const;
   void check_shard(int shard) const;
+  [[nodiscard]] virtual int shard_of_key(std::string_view type, std::string_view key,
+                                         std::string_view separator) const;
+  /// Whether no shard has a queued message or an unfinished effect.
+  [[nodiscard]] virtual bool is_idle();
 
   /// Added to a request's own timeout.
   static constexpr duration grace = std::chrono::minutes{1};

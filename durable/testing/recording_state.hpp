@@ -14,14 +14,19 @@
 
 namespace troupe::durable {
 
-/// The keys that one command has written.
+/// The keys that one command has written, and the messages that it has sent.
 class command_writes {
  public:
   explicit command_writes(const state_view& batch) : batch_(batch) {}
 
   void put(std::string_view key, std::string_view value);
   void erase(std::string_view key) { value_hashes_[std::string(key)] = 0; }
-  void clear() { value_hashes_.clear(); }
+  /// Takes the record of a queued message.
+  void send(std::string_view key, std::string_view value);
+  void clear() {
+    value_hashes_.clear();
+    messages_hash_ = 0;
+  }
 
   /// Independent of the order in which different keys were written.
   [[nodiscard]] std::size_t hash() const;
@@ -31,6 +36,7 @@ class command_writes {
  private:
   const state_view& batch_;
   std::map<std::string, std::size_t> value_hashes_;  ///< 0 for an erased key
+  std::size_t messages_hash_ = 0;
 };
 
 class recording_state final : public persistence::group_state,

@@ -129,13 +129,13 @@ void simulated_actors::spawn(const kind_definition& defined, const group_context
     processor_ = nullptr;
     cluster_.fail("the processor's maker must spawn an actor in the system that it is given");
   }
-  processor_->attach_functor([this](const caf::error& why) {
+  processor_->attach_functor([this, name = group.name](const caf::error& why) {
     if (!processor_) return;
     has_exited_ = true;
     const auto reason = why ? system_->render(why) : "it has quit";
     if (std::exchange(last_exit_, reason) == reason) return;
     // Troupe logs nothing in a program without a node.
-    std::cerr << "troupe: the processor of " << cluster_.name()
+    std::cerr << "troupe: the processor of " << name
               << " has exited, so its replica restarts: " << reason << '\n';
   });
 }

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "codec/group_name.hpp"
 #include "durable/shard/storage/rows.hpp"
 #include "durable/testing/simulated_client.hpp"
 #include "groups/index_margin.hpp"
@@ -12,64 +11,144 @@
 
 namespace troupe::durable {
 
-simulated_cluster::simulated_cluster(std::string name, const simulated_program& program,
-                                     const shard_layout& layout,
+simulated_cluster::simulated_cluster(const simulated_program& program,
                                      const testing::simulation_options& options)
-    : name_(std::move(name)),
-      seed_(options.seed.value),
+    : seed_(options.seed.value),
       repeats_(options.repeats),
       hooks_(options.hooks),
       events_(std::make_shared<event_queue>(seed_, hooks_ != nullptr)),
       nodes_(options.nodes, simulated_node{program}),
       links_(static_cast<std::size_t>(options.nodes) * options.nodes),
-      active_version_(program.app ? program.app->version : 1) {
-  const persistence::memory_keys own_keys{{std::string(persistence::agreement_key),
-                                           codec::encode_agreement({codec::newest_group_level})}};
-  const auto count = static_cast<std::uint32_t>(layout.size());
-  for (std::uint32_t index = 0; index < count; ++index) {
-    shards_by_name_[codec::shard_group_name(name_, index, count)] = index;
-    auto& shard = shards_.emplace_back();
-    shard.voters = raft::make_configuration(layout[index]);
-    const auto empty = std::make_shared<const checkpoint>(
-        checkpoint{{{}, {}, shard.voters}, active_version_, {}, own_keys});
-    for (const auto voter : layout[index]) {
-      const auto id = static_cast<int>(voter.value());
-      shard.members.try_emplace(id, *this, id, index, empty);
-    }
-  }
-}
+      active_version_(program.app ? program.app->version : 1) {}
 
 simulated_cluster::~simulated_cluster() {
   events_->close();
   shards_.clear();  // an actor's last hook may still use the other members of this object
 }
 
-troupe::group simulated_cluster::app_group() {
-  return {name_, std::make_shared<simulated_client>(weak_from_this(), 0)};
+void simulated_cluster::adopt(checkpoint& state) const {
+  // A tenant's shard takes the origin of its messages from here.
+  const auto lineage = app() != nullptr && app()->has_tenants() ? origin_ : 0;
+  state.own_keys[std::string(persistence::agreement_key)] =
+      codec::encode_agreement({codec::newest_group_level, lineage});
+}
+
+checkpoint simulated_cluster::empty_state() const {
+  checkpoint empty{{}, active_version_, {}, {}};
+  adopt(empty);
+  return empty;
+}
+
+void simulated_cluster::add_members(std::uint32_t shard, const kind_definition& defined,
+                                    const std::vector<raft::node_id>& voters) {
+  auto& added = shards_.emplace_back(shard_group{raft::make_configuration(voters), defined});
+  auto empty = empty_state();
+  empty.point.peers = added.voters;
+  const auto initial = std::make_shared<const checkpoint>(std::move(empty));
+  for (const auto voter : voters) {
+    const auto id = static_cast<int>(voter.value());
+    added.members.try_emplace(id, *this, id, shard, initial);
+  }
+}
+
+void simulated_cluster::add_group(const std::string& name, const kind_definition& defined,
+                                  const std::vector<raft::node_id>& voters) {
+  const auto shard = directory_.add(name);
+  add_members(shard, defined, voters);
+  for (auto& [id, member] : members(shard)) {
+    if (node(id).is_running) member.start();
+  }
+}
+
+std::uint32_t simulated_cluster::create_group(const std::string& name,
+                                              const kind_definition& defined,
+                                              const std::vector<raft::node_id>& voters,
+                                              std::string key,
+                                              std::optional<codec::tenant_id> tenant) {
+  const auto shard = directory_.create(name, std::move(key), tenant);
+  add_members(shard, defined, voters);
+  for (int id = 1; id <= size(); ++id) follow_directory(id);
+  return shard;
+}
+
+void simulated_cluster::remove_group(std::uint32_t shard) {
+  directory_.remove(shard);
+  for (int id = 1; id <= size(); ++id) follow_directory(id);
+}
+
+void simulated_cluster::follow_directory(int id) {
+  if (!node(id).is_running || node(id).view == directory_.last()) return;
+  const auto stream = random_stream::of_node(id);
+  const bool is_slow = is_unreliable_ && events_->one_in(stream, 3);
+  const auto delay = events_->random_delay(stream, is_slow ? 3000 : 20);
+  events_->after(delay, [this, id, to = directory_.last(), is_killed = node(id).is_killed] {
+    if (!*is_killed && node(id).view < to && !catch_up(id, to)) follow_directory(id);
+  });
+}
+
+bool simulated_cluster::reaches_directory(int id) {
+  int reached = 0;
+  for (int peer = 1; peer <= size(); ++peer) reached += is_connected(id, peer) ? 1 : 0;
+  return 2 * reached > size();
+}
+
+bool simulated_cluster::catch_up(int id, simulated_directory::position to) {
+  if (!reaches_directory(id)) return false;
+  if (to <= node(id).view) return true;
+  const auto before = std::exchange(node(id).view, to);
+  for (std::uint32_t shard = 0; shard < shards_.size(); ++shard) {
+    const bool is_wanted = directory_.has(shard, to);
+    if (is_wanted == directory_.has(shard, before) || !members(shard).contains(id)) continue;
+    auto& member = members(shard).at(id);
+    if (is_wanted) {
+      member.start();
+    } else {
+      member.kill();
+      const auto& listed = directory_.at(shard);
+      if (const auto& erased = kind_of(shard).erased) erased({listed.name, listed.id});
+    }
+  }
+  return true;
+}
+
+troupe::group simulated_cluster::group_named(const std::string& name, std::string caller) {
+  return {name,
+          std::make_shared<simulated_client>(weak_from_this(), 0, nullptr, std::move(caller))};
 }
 
 troupe::group simulated_cluster::group(std::uint32_t shard, int from) {
-  return {codec::shard_group_name(name_, shard, shard_count()),
-          std::make_shared<simulated_client>(weak_from_this(), from)};
+  return {directory_.at(shard).name, std::make_shared<simulated_client>(weak_from_this(), from)};
 }
 
 group_context simulated_cluster::context_on(int id, std::uint32_t shard) {
-  const auto name = codec::shard_group_name(name_, shard, shard_count());
-  return {{name, raft::group_id{1}},
-          {name, std::make_shared<simulated_client>(weak_from_this(), id, node(id).is_killed)}};
+  const auto& listed = directory_.at(shard);
+  return {{listed.name, listed.id},
+          {listed.address(),
+           std::make_shared<simulated_client>(weak_from_this(), id, node(id).is_killed)}};
 }
 
-std::optional<std::uint32_t> simulated_cluster::find_shard(const std::string& group) const {
-  const auto found = shards_by_name_.find(group);
-  if (found == shards_by_name_.end()) return std::nullopt;
-  return found->second;
+simulated_member* simulated_cluster::leader_of(std::uint32_t shard) {
+  simulated_member* found = nullptr;
+  raft::term highest;
+  for (auto& [id, member] : members(shard)) {
+    if (node(id).is_paused || member.led_term() <= highest) continue;
+    found = &member;
+    highest = member.led_term();
+  }
+  return found;
+}
+
+simulated_member* simulated_cluster::ready_leader_of(std::uint32_t shard) {
+  auto* const found = leader_of(shard);
+  return found != nullptr && found->is_ready_leader() ? found : nullptr;
 }
 
 std::vector<simulated_member*> simulated_cluster::members_on(int id) {
   std::vector<simulated_member*> found;
-  for (auto& shard : shards_) {
-    const auto member = shard.members.find(id);
-    if (member != shard.members.end()) found.push_back(&member->second);
+  for (std::uint32_t shard = 0; shard < shards_.size(); ++shard) {
+    if (!directory_.has(shard, node(id).view)) continue;
+    const auto member = members(shard).find(id);
+    if (member != members(shard).end()) found.push_back(&member->second);
   }
   return found;
 }
@@ -132,7 +211,11 @@ void simulated_cluster::start(int id) {
   }
   node(id).is_running = true;
   node(id).is_killed = std::make_shared<bool>(false);
+  if (const auto& app = node(id).program.app; app && app->has_tenants()) {
+    node(id).tenant_caches = share_tenant_memory(*app);
+  }
   for (auto* member : members_on(id)) member->start();
+  follow_directory(id);
 }
 
 void simulated_cluster::kill(int id) {
@@ -140,6 +223,7 @@ void simulated_cluster::kill(int id) {
   *node(id).is_killed = true;
   node(id).is_paused = false;
   node(id).known_offset_ms.reset();
+  node(id).has_paused_channels = false;
   for (auto* member : members_on(id)) member->kill();
   for (int peer = 1; peer <= size(); ++peer) {
     if (peer != id) reset_link(id, peer, 10);
@@ -162,20 +246,27 @@ void simulated_cluster::replace_state(shard_group& shard, checkpoint state) {
   shard.comparison = {};
 }
 
-void simulated_cluster::restore(const simulated_backup& backup) {
+void simulated_cluster::restore(const std::map<std::uint32_t, checkpoint>& states) {
+  *std::exchange(is_restored_, std::make_shared<bool>(false)) = true;
+  *std::exchange(is_replaced_, std::make_shared<bool>(false)) = true;
   origin_ = events_->random();
   active_version_ = 1;
-  for (std::size_t index = 0; index < shards_.size(); ++index) {
-    auto state = *backup.shards[index];
-    if (node(1).program.app) state.keys.erase(row_key(row_kind::restore));
-    replace_state(shards_[index], std::move(state));
-    active_version_ = std::max(active_version_, backup.shards[index]->version);
+  directory_.start_over();
+  for (auto& one : nodes_) one.view = directory_.last();
+  for (const auto shard : directory_.groups()) {
+    auto state = states.contains(shard) ? states.at(shard) : empty_state();
+    if (app() != nullptr) state.keys.erase(row_key(row_kind::restore));
+    adopt(state);
+    active_version_ = std::max(active_version_, state.version);
+    replace_state(shards_[shard], std::move(state));
   }
 }
 
 void simulated_cluster::restore_in_place(std::uint32_t shard, int leader, checkpoint state) {
+  *std::exchange(is_restored_, std::make_shared<bool>(false)) = true;
   const auto old = members(shard).at(leader).save();
-  if (shards_.size() > 1) {
+  adopt(state);
+  if (has_hashed_shards() && shards_.size() > 1) {
     // As in a real backup, the shard is stopped.
     auto& row = state.keys.at(row_key(row_kind::shard));
     auto record = decode_row<shard_record>(row);
@@ -212,7 +303,7 @@ void simulated_cluster::rescue(std::uint32_t shard, int survivor) {
   }
   replace_state(shards_[shard], std::move(state));
   for (auto& [id, member] : members(shard)) {
-    if (node(id).is_running) member.start();
+    if (node(id).is_running && directory_.has(shard, node(id).view)) member.start();
   }
 }
 

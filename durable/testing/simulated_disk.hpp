@@ -10,6 +10,7 @@
 #include "persistence/memory_state.hpp"
 #include "raft/output.hpp"
 #include "raft/restored_state.hpp"
+#include "troupe/kinds.hpp"
 
 namespace troupe::durable {
 
@@ -24,6 +25,8 @@ using checkpoint_ptr = std::shared_ptr<const checkpoint>;
 
 struct simulated_backup {
   std::vector<checkpoint_ptr> shards;
+  std::vector<group_identity> groups;  ///< of `shards`
+  int attempts = 1;
 };
 
 class simulated_disk {

@@ -47,7 +47,8 @@ void simulated_driver::submit(driver_request request) {
   if (!request.is_query && cluster_.repeats() && events.one_in(stream, 16)) {
     // Like a deposed leader whose proposal is forwarded to its successor.
     events.after(events.random_delay(stream, 3000), [&cluster = cluster_, bytes, to] {
-      cluster.group(to).propose(bytes, {}, [](const result&) {});
+      const auto same_tenant = cluster.group(to).sibling(cluster.directory().at(to).address());
+      same_tenant.propose(bytes, {}, [](const result&) {});
     });
   }
   const completion done = [weak = weak_from_this(), id = request.id](result r) {
@@ -63,7 +64,7 @@ void simulated_driver::submit(driver_request request) {
       d.cluster_.group(to, d.member_.id())
           .propose(bytes, {.timeout = std::chrono::seconds{3}, .expected_term = {}}, done);
     } else {
-      d.member_.propose(bytes, raft::entry_type::data, std::nullopt, done);
+      d.member_.submit({.data = bytes}, done);
     }
   });
 }

@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "codec/channel_commands.hpp"
 #include "codec/session_codec.hpp"
 #include "codec/time_stamp.hpp"
 #include "durable/testing/simulated_actors.hpp"
+#include "durable/testing/simulated_carrier.hpp"
 #include "durable/testing/simulated_cluster.hpp"
 #include "durable/testing/simulated_replica.hpp"
 
@@ -35,12 +37,16 @@ raft::unexpected<error> failed_with(const raft::refusal& refused) {
   }
 }
 
+raft::unexpected<error> time_is_unknown() {
+  return failed_with(error_code::no_leader, "the time is not known yet");
+}
+
 }  // namespace
 
 simulated_member::simulated_member(simulated_cluster& cluster, int id, std::uint32_t shard,
                                    checkpoint_ptr initial)
     : cluster_(cluster), id_(id), shard_(shard), disk_(std::move(initial)) {
-  if (program().app || program().kind.make) return;
+  if (program().app || cluster.kind_of(shard).make) return;
   actors_ = std::make_unique<simulated_actors>(cluster, [this] { wake_after({}); });
 }
 
@@ -63,6 +69,7 @@ void simulated_member::start() {
   core_.emplace(options, disk_.restore());
   clock_ = {};
   session_clock_ = {};
+  removal_seen_ = {};
   ticked_ = cluster_.events().now();
   clock_read_at_ = ticked_ - clock_interval;
   wake();
@@ -70,6 +77,7 @@ void simulated_member::start() {
 
 void simulated_member::kill() {
   driver_.reset();
+  carrier_.reset();
   if (actors_) actors_->kill();
   fail_proposals("the node failed");
   const auto lost = failed_with(error_code::unreachable, "the node failed");
@@ -97,31 +105,80 @@ checkpoint_ptr simulated_member::save() const {
   return replica_->save();
 }
 
-void simulated_member::propose(const raft::bytes& data, raft::entry_type type,
-                               std::optional<raft::term> expected_term, completion done) {
+void simulated_member::submit(const simulated_request& request, completion done) {
   if (!advance()) return done(failed_with(error_code::unreachable, "the node is down"));
-  std::string stamped(data.view());
-  const bool in_session = type == raft::entry_type::session;
-  if (in_session && program().app) {
+  if (const auto& options = request.query) {
+    start_read({request.data, std::move(done), options->after, request.is_for_channels},
+               options->consistency);
+  } else if (request.channel_commands.empty()) {
+    propose(request, std::move(done));
+  } else {
+    propose_channel(request, std::move(done));
+  }
+}
+
+raft::expected<raft::proposed, raft::refusal> simulated_member::append(
+    std::string_view data, raft::entry_type type, std::optional<raft::term> expected_term) {
+  const auto last_removal = cluster_.directory().last_removal(cluster_.node(id_).view);
+  if (const std::pair now(led_term(), last_removal); last_removal != 0 && now != removal_seen_) {
+    const auto seen =
+        codec::encode_channel_command(codec::see_removals{raft::log_index{last_removal}});
+    const auto stamped = codec::encode_stamped({codec::stamped_kind::channel, 0, seen});
+    const auto entry = versioned_command(cluster_.active_version(), stamped.view());
+    const auto placed = core_->propose({&entry, 1}, expected_term, raft::entry_type::timed);
+    if (!placed) return placed;
+    removal_seen_ = now;
+  }
+  const auto entry = versioned_command(cluster_.active_version(), data);
+  return core_->propose({&entry, 1}, expected_term, type);
+}
+
+void simulated_member::propose(const simulated_request& request, completion done) {
+  std::string stamped(request.data.view());
+  auto type = request.in_session ? raft::entry_type::session : raft::entry_type::data;
+  if (request.in_session && program().app) {
     return done(failed_with(error_code::invalid_argument, "an app does not support sessions"));
   }
-  if (in_session) stamped = stamp_session(data).view();
+  if (request.in_session) stamped = stamp_session(request.data).view();
   if (program().app) set_stamp(stamped, {cluster_time_ms(), cluster_.origin()});
-  if (replica_->is_timed()) {
-    const auto time_ms = cluster_time_ms();
-    if (time_ms == 0) return done(failed_with(error_code::no_leader, "the time is not known yet"));
+  if (replica_->is_timed() || !request.caller.empty()) {
+    const auto time_ms = replica_->is_timed() ? cluster_time_ms() : 0;
+    if (replica_->is_timed() && time_ms == 0) return done(time_is_unknown());
     const auto kind =
-        in_session ? codec::stamped_kind::session_command : codec::stamped_kind::command;
-    stamped = codec::encode_stamped({kind, time_ms, raft::bytes(std::move(stamped))}).view();
+        request.in_session ? codec::stamped_kind::session_command : codec::stamped_kind::command;
+    stamped =
+        codec::encode_stamped({kind, time_ms, raft::bytes(std::move(stamped)), request.caller})
+            .view();
     type = raft::entry_type::timed;
   }
-  const auto entry = versioned_command(cluster_.active_version(), stamped);
-  if (const auto placed = core_->propose({&entry, 1}, expected_term, type)) {
+  if (const auto placed = append(stamped, type, request.expected_term)) {
     proposals_.emplace(placed->first, proposal{placed->term, std::move(done)});
   } else {
     done(failed_with(placed.error()));
   }
   wake_after({});  // requests of the same millisecond share a batch
+}
+
+void simulated_member::propose_channel(const simulated_request& request, completion done) {
+  using operation = codec::channel_operation;
+  wake_after({});
+  for (const auto& command : request.channel_commands) {
+    const auto what = codec::channel_operation_of(command.view());
+    if (cluster_.node(id_).has_paused_channels && what != operation::thaw &&
+        what != operation::close) {
+      return done(failed_with(error_code::overloaded, "a backup has paused the channels"));
+    }
+    const bool needs_time = (what == operation::message || what == operation::give_back) &&
+                            (replica_->is_timed() || program().app);
+    const auto time_ms = needs_time ? cluster_time_ms() : 0;
+    if (needs_time && time_ms == 0) return done(time_is_unknown());
+    const auto stamped = codec::encode_stamped({codec::stamped_kind::channel, time_ms, command});
+    const auto placed = append(stamped.view(), raft::entry_type::timed, request.expected_term);
+    if (!placed) return done(failed_with(placed.error()));
+    if (&command == &request.channel_commands.back()) {
+      proposals_.emplace(placed->first, proposal{placed->term, done});
+    }
+  }
 }
 
 raft::bytes simulated_member::stamp_session(const raft::bytes& command) {
@@ -133,16 +190,14 @@ raft::bytes simulated_member::stamp_session(const raft::bytes& command) {
   return codec::stamped(command, time_ms, cluster_.origin() / 4);
 }
 
-void simulated_member::query(raft::bytes request, const query_options& options, completion done) {
-  if (!advance()) return done(failed_with(error_code::unreachable, "the node is down"));
-  if (options.consistency == consistency::local) {
-    confirm({}, {std::move(request), std::move(done), options.after});
+void simulated_member::start_read(read asked, consistency wanted) {
+  if (wanted == consistency::local) {
+    confirm({}, std::move(asked));
     serve_reads();
-  } else if (const auto asked = core_->read(raft::read_id(++last_read_id_))) {
-    unconfirmed_reads_.emplace(raft::read_id(last_read_id_),
-                               read{std::move(request), std::move(done), options.after});
+  } else if (const auto started = core_->read(raft::read_id(++last_read_id_))) {
+    unconfirmed_reads_.emplace(raft::read_id(last_read_id_), std::move(asked));
   } else {
-    done(failed_with(asked.error()));
+    asked.done(failed_with(started.error()));
   }
   wake_after({});
 }
@@ -180,7 +235,8 @@ void simulated_member::wake() {
   while (core_->has_output()) handle(core_->take_output());
   const auto until_tick =
       ticked_ + core_->ticks_until_due() * tick_length - cluster_.events().now();
-  wake_after(std::min({until_tick, step_driver(), actors_ ? actors_->until_due() : until_tick}));
+  wake_after(std::min(
+      {until_tick, step_driver(), step_carrier(), actors_ ? actors_->until_due() : until_tick}));
 }
 
 void simulated_member::run_actors() {
@@ -238,6 +294,7 @@ void simulated_member::handle(raft::output out) {
   replica_->set_role(core_->soft(), is_ready);
   if (!is_ready) {
     driver_.reset();
+    carrier_.reset();
   } else if (program().app && !driver_) {
     driver_ = std::make_shared<simulated_driver>(cluster_, *this, program().app);
   }
@@ -284,7 +341,11 @@ void simulated_member::serve_reads() {
         done(std::move(r));
       };
     }
-    replica_->serve(std::move(ready.request), std::move(ready.done));
+    if (ready.is_for_channels) {
+      ready.done(replica_->query_channels(ready.request));
+    } else {
+      replica_->serve(std::move(ready.request), std::move(ready.done));
+    }
   }
 }
 
@@ -297,8 +358,7 @@ simulated_member::duration simulated_member::step_time() {
   const auto left = replica_->next_due().value_or(time_point::max()) - time_point(duration(now_ms));
   if (left > duration{}) return std::min<duration>(left, clock_interval);
   const auto expiry = codec::encode_stamped({codec::stamped_kind::expiry, now_ms});
-  const auto entry = versioned_command(cluster_.active_version(), expiry.view());
-  const auto placed = core_->propose({&entry, 1}, std::nullopt, raft::entry_type::timed);
+  const auto placed = append(expiry.view(), raft::entry_type::timed, std::nullopt);
   if (!placed) return clock_interval;
   expiry_ = placed->last;
   return {};
@@ -313,6 +373,17 @@ simulated_member::duration simulated_member::step_driver() {
   if (!driver_ || now_ms == 0) return clock_interval;
   const auto wake_ms = std::max(driver_->step(replica_->status(), now_ms), now_ms + 1);
   return duration(std::min<std::uint64_t>(wake_ms - now_ms, clock_interval.count()));
+}
+
+simulated_member::duration simulated_member::step_carrier() {
+  const auto news = replica_->take_channel_news();
+  if (!carrier_ && is_ready_leader() &&
+      groups::channel_sender::has_work(replica_->channel_summary())) {
+    carrier_ = std::make_shared<simulated_carrier>(cluster_, *this, replica_->channel_summary());
+  }
+  if (!carrier_) return duration::max();
+  if (news) carrier_->notice(*news);
+  return carrier_->step();
 }
 
 std::uint64_t simulated_member::cluster_time_ms() {

@@ -1,5 +1,5 @@
 // simulated_member: one node's member of one group, over all restarts. Hosts the Raft core and
-// connects it to a disk, a replica and, on the leader of a shard, a driver.
+// connects it to a disk, a replica and, on a leader, a shard's driver and the carrier of messages.
 //
 // A completion may be called inside any method, and must only add an event.
 #pragma once
@@ -9,6 +9,8 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string>
+#include <vector>
 
 #include "durable/testing/simulated_disk.hpp"
 #include "durable/testing/simulated_driver.hpp"
@@ -20,8 +22,20 @@
 namespace troupe::durable {
 
 class simulated_actors;
+class simulated_carrier;
 class simulated_replica;
 struct simulated_program;
+
+struct simulated_request {
+  raft::bytes data{};
+  std::optional<query_options> query{};  ///< none in a command
+  bool is_for_channels = false;          ///< the query is an encoded codec::channel_query
+  /// In place of `data`: encoded, for consecutive entries. The result is that of the last.
+  std::vector<raft::bytes> channel_commands{};
+  bool in_session = false;
+  std::optional<raft::term> expected_term{};
+  std::string caller{};
+};
 
 class simulated_member {
  public:
@@ -48,14 +62,16 @@ class simulated_member {
   [[nodiscard]] std::uint32_t shard() const { return shard_; }
   /// Null unless it is a ready leader of a shard.
   [[nodiscard]] const simulated_driver* active_driver() const { return driver_.get(); }
+  // These two need a member that is running.
   [[nodiscard]] checkpoint_ptr save() const;
+  [[nodiscard]] const simulated_replica& replica() const { return *replica_; }
 
   // Inputs. A node that is down ignores them, or fails the request with unreachable.
-  /// `type` is data or session.
-  void propose(const raft::bytes& data, raft::entry_type type,
-               std::optional<raft::term> expected_term, completion done);
   /// The caller watches the timeout.
-  void query(raft::bytes request, const query_options& options, completion done);
+  void submit(const simulated_request& request, completion done);
+  void query(raft::bytes request, const query_options& options, completion done) {
+    submit({.data = std::move(request), .query = options}, std::move(done));
+  }
   void receive(raft::message m, checkpoint_ptr snapshot);
   void snapshot_sent(raft::node_id to, bool has_arrived);
   void link_changed(int peer);
@@ -71,11 +87,18 @@ class simulated_member {
     raft::bytes request;
     completion done;
     std::optional<raft::log_index> after{};
+    bool is_for_channels = false;
   };
 
   [[nodiscard]] const simulated_program& program() const;
   /// Gives the core the ticks that have passed. False if the node is down or paused.
   bool advance();
+  void propose(const simulated_request& request, completion done);
+  void propose_channel(const simulated_request& request, completion done);
+  void start_read(read asked, consistency wanted);
+  /// Appends one entry, behind the news of a removal if the log does not have that yet.
+  raft::expected<raft::proposed, raft::refusal> append(std::string_view data, raft::entry_type type,
+                                                       std::optional<raft::term> expected_term);
   raft::bytes stamp_session(const raft::bytes& command);
   void run_actors();
   void handle(raft::output out);
@@ -87,6 +110,7 @@ class simulated_member {
   duration step_time();
   /// Returns how long the node may sleep.
   duration step_driver();
+  duration step_carrier();
   std::uint64_t cluster_time_ms();
   void wake_after(duration delay);
 
@@ -102,6 +126,8 @@ class simulated_member {
   std::optional<raft::core> core_;
   std::shared_ptr<simulated_replica> replica_;
   std::shared_ptr<simulated_driver> driver_;
+  std::shared_ptr<simulated_carrier> carrier_;
+  std::pair<raft::term, std::uint64_t> removal_seen_;  ///< the last that it has appended, and when
   groups::cluster_clock clock_;
   persistence::leader_clock session_clock_;
   checkpoint_ptr received_;  ///< the state of the snapshot message that is being handled

@@ -4,8 +4,10 @@
 #include <cstring>
 #include <utility>
 
+#include "actors/channels/channel_queries.hpp"
 #include "codec/session_codec.hpp"
 #include "codec/time_stamp.hpp"
+#include "durable/ownership.hpp"
 #include "durable/testing/simulated_actors.hpp"
 #include "durable/testing/simulated_cluster.hpp"
 #include "groups/processing/query_pool.hpp"
@@ -23,6 +25,12 @@ actors::logged_command command_in(const raft::entry& e) {
           e.type};
 }
 
+raft::bytes payload_of(const raft::bytes& channel_command) {
+  const auto decoded = codec::decode_channel_command(channel_command);
+  const auto* const message = decoded ? std::get_if<codec::channel_message>(&*decoded) : nullptr;
+  return message != nullptr ? message->content.payload : raft::bytes(std::string("(returned)"));
+}
+
 /// The command without the time and the session header.
 raft::bytes as_proposed(const actors::logged_command& entry) {
   auto data = entry.data;
@@ -31,6 +39,7 @@ raft::bytes as_proposed(const actors::logged_command& entry) {
     const auto stamped = codec::decode_stamped(data).value_or(codec::stamped_command{});
     data = stamped.command;
     in_session = stamped.kind == codec::stamped_kind::session_command;
+    if (stamped.kind == codec::stamped_kind::channel) return payload_of(data);
   }
   return in_session ? codec::decode_session(data).value().command : data;
 }
@@ -64,13 +73,19 @@ simulated_replica::simulated_replica(simulated_cluster& cluster, int node, std::
     : cluster_(cluster),
       node_(node),
       index_(index),
+      name_(cluster.directory().at(index).name),
       is_app_(cluster.node(node).program.app != nullptr),
       program_version_(is_app_ ? cluster.node(node).program.app->version : 0),
       actors_(actors) {
   if (actors_ != nullptr) return;
-  const auto& program = cluster.node(node).program;
-  auto made = is_app_ ? program.make_shard([this](const commit_summary& s) { summary_ = s; }, index)
-                      : program.kind.make(cluster.context_on(node, index));
+  std::shared_ptr<processor> made;
+  if (const auto& program = cluster.node(node).program; is_app_) {
+    shard_tenant tenant{{}, cluster.node(node).tenant_caches};
+    if (program.app->has_tenants()) tenant.name = tenant_in_group_name(program.app->name, name_);
+    made = program.make_shard([this](const commit_summary& s) { summary_ = s; }, index, tenant);
+  } else {
+    made = cluster.kind_of(index).make(cluster.context_on(node, index));
+  }
   if (!made) cluster.fail("`make` must return a new processor each time");
   if (auto* const hosted = dynamic_cast<shard*>(made.get())) {
     hosted->set_query_clock(std::move(cluster_time_ms));
@@ -82,7 +97,7 @@ void simulated_replica::load(const checkpoint& from) {
   state_ = std::make_shared<recording_state>(
       from, std::bind_front(&simulated_replica::command_ran, this));
   data_ = actors::monitored_state::open(
-      state_, std::make_shared<actors::apply_monitor>(cluster_.name(), raft::group_id{}),
+      state_, std::make_shared<actors::apply_monitor>(name_, raft::group_id{}),
       std::make_shared<actors::apply_monitors>());
   data_->on_hook_exception(std::bind_front(&simulated_cluster::fail_later, &cluster_));
   applied_ = from.point;
@@ -92,7 +107,7 @@ void simulated_replica::load(const checkpoint& from) {
   batch_.reset();
   done_.reset();
   if (actors_ != nullptr) {
-    actors_->spawn(cluster_.node(node_).program.kind, cluster_.context_on(node_, index_), data_);
+    actors_->spawn(cluster_.kind_of(index_), cluster_.context_on(node_, index_), data_);
   } else {
     hosted_.emplace(object_, data_).load();
   }
@@ -180,7 +195,8 @@ void simulated_replica::fail_as_diverged() {
   const auto& own = observed_.value();
   const auto& entry = command_at(own.index);
   const auto first = cluster_.comparison(index_).first_applier(entry.index);
-  auto text = difference_ + ": " + describe(entry);
+  const bool is_one_of_many = !cluster_.has_hashed_shards() && cluster_.directory().size() > 1;
+  auto text = (is_one_of_many ? name_ + ": " : "") + difference_ + ": " + describe(entry);
   if (first.program_version == program_version_) {
     text += " is not deterministic";
   } else {
@@ -228,6 +244,12 @@ void simulated_replica::query(raft::bytes request, completion done) const {
   } else {
     groups::answer_query(*object_->object, asked, *data_->view(), {}, &data_->monitor());
   }
+}
+
+result simulated_replica::query_channels(const raft::bytes& request) const {
+  auto replied = actors::answer_channel_query(request.view(), *state_->own_view());
+  if (!replied.success) return raft::unexpected(error{replied.code, std::move(replied.error), {}});
+  return response{raft::bytes(std::move(replied.data)), {}, {}};
 }
 
 void simulated_replica::serve(raft::bytes request, completion done) {
@@ -284,7 +306,7 @@ void simulated_replica::fail_polls(const error& why) {
 void simulated_replica::set_role(const raft::soft_state& role, bool is_ready) {
   const bool is_leader = role.role == raft::role::leader;
   if (is_leader != is_ready || std::exchange(role_, role) == role) return;
-  const member_state now{cluster_.name(), raft::node_id(node_), role.term, is_leader};
+  const member_state now{name_, raft::node_id(node_), role.term, is_leader};
   if (actors_ != nullptr) {
     actors::send(actors_->processor(), actors::leadership{now});
   } else {

@@ -49,6 +49,11 @@ class simulated_replica : public std::enable_shared_from_this<simulated_replica>
   std::vector<applied_entry> apply(const raft::entries& committed, bool is_leader);
   /// A poll waits for an update. `done` must not call this replica.
   void serve(raft::bytes request, completion done);
+  /// `request` is an encoded codec::channel_query.
+  [[nodiscard]] result query_channels(const raft::bytes& request) const;
+  [[nodiscard]] std::shared_ptr<const actors::channel_news> take_channel_news() {
+    return data_->take_channel_news();
+  }
   void fail_polls(const error& why);
   /// `is_ready`: it leads, and has applied an entry of its term.
   void set_role(const raft::soft_state& role, bool is_ready);
@@ -60,6 +65,7 @@ class simulated_replica : public std::enable_shared_from_this<simulated_replica>
   /// Of a ready leader, as of the last batch.
   [[nodiscard]] std::optional<time_point> next_due() const { return next_due_; }
   [[nodiscard]] std::size_t rows() const { return state_->stored().keys().size(); }
+  [[nodiscard]] codec::channel_summary channel_summary() const { return data_->channel_summary(); }
   /// Of an app, as of the last commit.
   [[nodiscard]] const shard_status& status() const { return summary_.status; }
 
@@ -85,6 +91,7 @@ class simulated_replica : public std::enable_shared_from_this<simulated_replica>
   simulated_cluster& cluster_;
   int node_;
   std::uint32_t index_;  ///< of the shard
+  std::string name_;     ///< of its group
   bool is_app_;
   std::uint32_t program_version_;
   commit_summary summary_;

@@ -5,9 +5,10 @@
 #include "codec/group_name.hpp"
 #include "durable/api/declaration_warnings.hpp"
 #include "durable/api/shard_map.hpp"
-#include "durable/shard/queues/channel_check.hpp"
-#include "durable/shard/storage/restore_mark.hpp"
+#include "durable/ownership.hpp"
+#include "durable/testing/simulated_catalog.hpp"
 #include "durable/testing/simulated_cluster.hpp"
+#include "durable/testing/simulated_replica.hpp"
 
 namespace troupe::testing {
 namespace {
@@ -15,11 +16,17 @@ namespace {
 durable::simulated_program program_of(const std::shared_ptr<const durable::app_definition>& tested,
                                       const simulation_options& options) {
   durable::log_warnings(*tested);
-  return {tested, [tested, make = options.make_shard](durable::shard::listener on_commit,
-                                                      std::uint32_t index) {
+  return {tested,
+          [tested, make = options.make_shard](durable::shard::listener on_commit,
+                                              std::uint32_t index, durable::shard_tenant tenant) {
+            const durable::shard_limits limits;
+            if (tested->has_tenants()) {
+              return std::make_shared<durable::shard>(tested, std::move(on_commit), limits,
+                                                      std::move(tenant));
+            }
             return make ? make(tested, std::move(on_commit), index)
-                        : std::make_shared<durable::shard>(tested, std::move(on_commit),
-                                                           durable::shard_limits{}, index);
+                        : std::make_shared<durable::shard>(tested, std::move(on_commit), limits,
+                                                           index);
           }};
 }
 
@@ -28,16 +35,17 @@ durable::simulated_program program_of(const std::shared_ptr<const durable::app_d
 /// older, so it gets the same result from the program that its node ran before.
 class upgraded_shard final : public durable::shard {
  public:
+  /// `place` is an index or a tenant.
+  template <class Place>
   upgraded_shard(const std::shared_ptr<const durable::app_definition>& next, listener on_commit,
-                 std::uint32_t index, durable::simulated_program previous)
-      : shard(next, std::move(on_commit), {}, index),
+                 Place place, std::function<std::shared_ptr<processor>()> make_previous)
+      : shard(next, std::move(on_commit), {}, std::move(place)),
         oldest_version_(next->oldest_version),
-        index_(index),
-        previous_(std::move(previous)) {}
+        make_previous_(std::move(make_previous)) {}
 
   reply apply(const command& entry, state_batch& batch) override {
     if (entry.version >= oldest_version_) return shard::apply(entry, batch);
-    const auto old = previous_.make_shard({}, index_);
+    const auto old = make_previous_();
     old->loaded(batch);
     auto replied = old->apply(entry, batch);
     if (replied.success) loaded(batch);  // the rows have changed behind this shard's caches
@@ -46,8 +54,7 @@ class upgraded_shard final : public durable::shard {
 
  private:
   std::uint32_t oldest_version_;
-  std::uint32_t index_;
-  durable::simulated_program previous_;
+  std::function<std::shared_ptr<processor>()> make_previous_;
 };
 
 durable::simulated_program program_after(const durable::simulated_program& previous,
@@ -55,8 +62,14 @@ durable::simulated_program program_after(const durable::simulated_program& previ
                                          const simulation_options& options) {
   auto program = program_of(next, options);
   if (options.make_shard) return program;
-  program.make_shard = [next, previous](durable::shard::listener on_commit, std::uint32_t index) {
-    return std::make_shared<upgraded_shard>(next, std::move(on_commit), index, previous);
+  program.make_shard = [next, previous](durable::shard::listener on_commit, std::uint32_t index,
+                                        const durable::shard_tenant& tenant) {
+    const auto make_previous = [previous, index, name = tenant.name] {
+      return previous.make_shard({}, index, {name});
+    };
+    return next->has_tenants()
+               ? std::make_shared<upgraded_shard>(next, std::move(on_commit), tenant, make_previous)
+               : std::make_shared<upgraded_shard>(next, std::move(on_commit), index, make_previous);
   };
   return program;
 }
@@ -67,30 +80,68 @@ kind_definition kind_of(const processor_factory& make, const std::string& group)
   return kind;
 }
 
+/// The name of its group. Nullopt unless `make` returns a new processor each time.
+std::optional<std::string> group_made_by(const std::function<std::shared_ptr<processor>()>& make) {
+  const auto sample = make ? make() : nullptr;
+  if (!sample || sample == make()) return std::nullopt;
+  return sample->group();
+}
+
+kind_definition definition_of(std::function<std::shared_ptr<processor>()> make) {
+  return {{}, [make = std::move(make)](const group_context&) { return make(); }};
+}
+
+constexpr const char* same_processor = "`make` must return a new processor each time";
+constexpr const char* app_is_alone = "a simulation of an app takes no other group";
+
 }  // namespace
 
-simulation::simulation(const app& tested, const simulation_options& options)
+simulation::simulation(const simulation_options& options, const app* tested)
     : test_cluster(options.nodes, options.zones, options.replicas, options.seed),
       options_(options) {
-  const auto definition = tested.definition();
-  if (!definition) fail(definition.error().message);
-  create_cluster(tested.name(), program_of(*definition, options));
+  durable::simulated_program program;
+  if (tested != nullptr) {
+    const auto definition = tested->definition();
+    if (!definition) fail(definition.error().message);
+    program = program_of(*definition, options);
+  }
+  std::vector<int> zones;
+  for (int node = 1; node <= nodes(); ++node) zones.push_back(zone_of(node));
+  cluster_ = std::make_shared<durable::simulated_cluster>(program, options);
+  catalog_ = std::make_unique<durable::simulated_catalog>(*cluster_, zones, options.replicas);
+}
+
+simulation::simulation(const simulation_options& options) : simulation(options, nullptr) {
+  start_all();
+}
+
+simulation::simulation(const app& tested, const simulation_options& options)
+    : simulation(options, &tested) {
+  const auto count = cluster_->app()->shard_count;
+  if (cluster_->has_hashed_shards()) {
+    const auto layout = catalog_->lay_out(count);
+    for (std::uint32_t index = 0; index < count; ++index) {
+      cluster_->add_group(codec::shard_group_name(tested.name(), index, count), {}, layout[index]);
+    }
+  } else if (options.hooks != nullptr) {
+    fail("the explorer creates no tenants; explore the app without shard_per_tenant()");
+  } else {
+    catalog_->add_kind(tested.name(), [](const std::string&) { return kind_definition{}; });
+  }
   const auto timing = cluster_->timing();
   client_ = std::make_shared<durable::app_client>(
-      cluster_->app_group(), timing,
-      std::make_shared<durable::shard_map>([timing] { return timing->random(); },
-                                           cluster_->shard_count()));
+      group(tested.name()), timing,
+      std::make_shared<durable::shard_map>([timing] { return timing->random(); }, count));
   start_all();
 }
 
 simulation::simulation(std::function<std::shared_ptr<processor>()> make,
                        const simulation_options& options)
-    : test_cluster(options.nodes, options.zones, options.replicas, options.seed),
-      options_(options) {
-  const auto sample = make ? make() : nullptr;
-  if (!sample || sample == make()) fail("`make` must return a new processor each time");
-  create_group({{}, [make = std::move(make)](const group_context&) { return make(); }},
-               sample->group());
+    : simulation(options, nullptr) {
+  const auto name = group_made_by(make);
+  if (!name) fail(same_processor);
+  add_first(*name,
+            [defined = definition_of(std::move(make))](const std::string&) { return defined; });
   start_all();
 }
 
@@ -100,36 +151,59 @@ simulation::simulation(const processor_factory& make, const std::string& group,
 
 simulation::simulation(const kind_definition& kind, const std::string& group,
                        const simulation_options& options)
-    : test_cluster(options.nodes, options.zones, options.replicas, options.seed),
-      options_(options) {
+    : simulation(options, nullptr) {
   if (codec::kind_named_by(group).empty()) fail("'" + group + "' is not KIND:KEY");
   if (codec::kind_named_by(group) != kind.name) fail("'" + group + "' is not of kind " + kind.name);
-  create_group(kind, group);
+  add_first(group, [kind](const std::string&) { return kind; });
   if (kind.make || !kind.describe) {
     const auto make = [&] { return kind.make({{group, raft::group_id{1}}, shard_group(0)}); };
-    const auto sample = kind.make ? make() : nullptr;
-    if (!sample || sample == make()) fail("`make` must return a new processor each time");
+    if (!kind.make || !group_made_by(make)) fail(same_processor);
   }
   start_all();
 }
 
 simulation::~simulation() = default;
 
-void simulation::create_cluster(const std::string& name,
-                                const durable::simulated_program& program) {
-  std::vector<int> zones;
-  for (int node = 1; node <= nodes(); ++node) zones.push_back(zone_of(node));
-  const auto layout =
-      durable::lay_out_shards(program.app ? program.app->shard_count : 1, zones, options_.replicas);
-  if (!layout) fail(layout.error().message);
-  cluster_ = std::make_shared<durable::simulated_cluster>(name, program, *layout, options_);
-}
-
-void simulation::create_group(const kind_definition& defined, const std::string& group) {
-  if (options_.replicas != 0 && codec::kind_named_by(group).empty()) {
+void simulation::add_first(const std::string& group, const definer& define) {
+  if (const auto kind = codec::kind_named_by(group); !kind.empty()) {
+    catalog_->add_kind(std::string(kind), define);
+  } else if (options_.replicas != 0) {
     fail("a group without a kind is on every node; leave `replicas` at 0");
   }
-  create_cluster(group, {.kind = defined});
+  cluster_->add_group(group, define(group), catalog_->lay_out(1).front());
+}
+
+void simulation::add(std::function<std::shared_ptr<processor>()> make) {
+  const auto name = group_made_by(make);
+  if (!name) fail(same_processor);
+  add_fixed(*name, definition_of(std::move(make)));
+}
+
+void simulation::add_fixed(const std::string& group, const kind_definition& defined) {
+  if (client_) fail(app_is_alone);
+  if (!codec::is_valid_group_name(group)) fail("no fixed group can be named '" + group + "'");
+  if (cluster_->directory().find(group) || catalog_->has_kind(group)) {
+    fail("the name " + group + " is taken");
+  }
+  std::vector<raft::node_id> all;
+  for (int node = 1; node <= nodes(); ++node) all.emplace_back(node);
+  cluster_->add_group(group, defined, all);
+  static_cast<void>(leader(group));
+}
+
+void simulation::add(const kind_definition& kind) {
+  if (client_) fail(app_is_alone);
+  if (!codec::is_valid_kind(kind.name)) fail("no kind can be named '" + kind.name + "'");
+  if (cluster_->directory().find(kind.name) || catalog_->has_kind(kind.name)) {
+    fail("the name " + kind.name + " is taken");
+  }
+  if (!kind.make && !kind.describe) fail(same_processor);
+  catalog_->add_kind(kind.name, [kind](const std::string&) { return kind; });
+}
+
+void simulation::ask_catalog(const codec::catalog_request& request, duration timeout,
+                             completion done) {
+  catalog_->ask(request, timeout, std::move(done));
 }
 
 void simulation::start_all() {
@@ -137,18 +211,72 @@ void simulation::start_all() {
   for (int shard = 0; shard < shards(); ++shard) static_cast<void>(leader(shard));
 }
 
+troupe::group simulation::group(const std::string& name, const std::string& caller) {
+  return cluster_->group_named(name, caller);
+}
+
 troupe::group simulation::shard_group(int shard) {
-  return cluster_->group(shard);
+  return cluster_->group(number_of(shard));
 }
 
 int simulation::shards() const {
-  return static_cast<int>(cluster_->shard_count());
+  return static_cast<int>(cluster_->directory().groups().size());
+}
+
+std::uint32_t simulation::number_of(int shard) const {
+  check_shard(shard);
+  return cluster_->directory().groups()[shard];
+}
+
+int simulation::shard_of(const std::string& group) const {
+  const auto number = cluster_->directory().find(group);
+  if (!number) fail("there is no group " + group);
+  const auto& all = cluster_->directory().groups();
+  return static_cast<int>(std::ranges::lower_bound(all, *number) - all.begin());
+}
+
+int simulation::shard_of_key(std::string_view type, std::string_view key,
+                             std::string_view separator) const {
+  if (!client_ || cluster_->has_hashed_shards()) {
+    return test_cluster::shard_of_key(type, key, separator);
+  }
+  const auto tenant = durable::tenant_named_by(key, separator);
+  if (!tenant) fail(tenant.error().message);
+  return shard_of(durable::tenant_group_name(cluster_->app()->name, *tenant));
+}
+
+pending_work simulation::pending() {
+  if (cluster_->has_hashed_shards()) return test_cluster::pending();
+  // All leaders are read at one moment, so work that moves between groups is not missed.
+  const auto& all = cluster_->directory().groups();
+  const auto is_ready = [this](std::uint32_t number) {
+    const auto* const leading = cluster_->ready_leader_of(number);
+    return leading != nullptr && cluster_->reaches_directory(leading->id());
+  };
+  for (const auto deadline = now() + grace; !std::ranges::all_of(all, is_ready);) {
+    if (now() >= deadline) fail("a group has had no leader for a minute");
+    run_for(std::chrono::milliseconds{100});
+  }
+  pending_work sum;
+  for (const auto number : all) {
+    const auto& replica = ready_leader(number).replica();
+    sum.messages += replica.channel_summary().queued.count + replica.status().messages.count;
+    sum.timers += replica.status().timers;
+    sum.effects += replica.status().effects.count;
+    sum.dead_letters += replica.status().dead_letters.count;
+  }
+  return sum;
+}
+
+bool simulation::is_idle() {
+  if (cluster_->has_hashed_shards()) return test_cluster::is_idle();
+  const auto left = pending();
+  return left.messages + left.effects == 0;
 }
 
 std::vector<int> simulation::replicas_of(int shard) const {
-  check_shard(shard);
   std::vector<int> found;
-  for (const auto& [node, member] : cluster_->members(shard)) found.push_back(node);
+  for (const auto& [node, member] : cluster_->members(number_of(shard))) found.push_back(node);
   return found;
 }
 
@@ -178,12 +306,16 @@ void simulation::resume(int node) {
 
 void simulation::upgrade(int node, const app& next) {
   check_node(node);
-  if (!client_ || next.name() != cluster_->name()) {
-    fail("the app " + next.name() + " cannot replace " + cluster_->name());
+  if (!client_ || next.name() != cluster_->app()->name) {
+    fail("the app " + next.name() + " cannot replace " +
+         (client_ ? cluster_->app()->name : group().name()));
   }
   const auto definition = next.definition();
   if (!definition) fail(definition.error().message);
-  if ((*definition)->shard_count != cluster_->shard_count()) {
+  if ((*definition)->has_tenants() != cluster_->app()->has_tenants()) {
+    fail("an upgrade cannot add or remove shard_per_tenant()");
+  }
+  if ((*definition)->shard_count != cluster_->app()->shard_count) {
     fail("the number of shards cannot change");
   }
   const auto active = cluster_->active_version();
@@ -215,85 +347,12 @@ void simulation::command_shard(int shard, const durable::shard_command& command)
   }
 }
 
-int simulation::ready_leader(int shard) {
-  const auto is_ready = [&] {
-    const int node = current_leader(shard);
-    return node != 0 && cluster_->members(shard).at(node).is_ready_leader();
-  };
-  if (!run_until(is_ready, grace)) fail("a backup or restore needs a leader that can commit");
-  return current_leader(shard);
-}
-
-simulation::backup_ptr simulation::try_backup() {
-  const bool has_channels = shards() > 1;
-  auto saved = std::make_shared<durable::simulated_backup>();
-  std::vector<durable::channels_reply> channels;
-  for (int shard = 0; has_channels && shard < shards(); ++shard) {
-    command_shard(shard, durable::hold_command{});
+durable::simulated_member& simulation::ready_leader(std::uint32_t number) {
+  durable::simulated_member* found = nullptr;
+  if (!run_until([&] { return (found = cluster_->ready_leader_of(number)) != nullptr; }, grace)) {
+    fail("a backup or restore needs a leader that can commit");
   }
-  for (int shard = 0; shard < shards(); ++shard) {
-    // As on a real node, a read comes first, so the shards are saved at different times.
-    if (has_channels) static_cast<void>(status_of(shard));
-    auto& source = cluster_->members(shard).at(ready_leader(shard));
-    saved->shards.push_back(source.save());
-    if (!has_channels) return saved;
-    source.query(
-        raft::bytes(durable::encode(durable::channels_query{})),
-        {.consistency = consistency::local}, [&](const result& read) {
-          channels.push_back(
-              durable::decode_reply<durable::channels_reply>(read.value().data.view()).value());
-        });
-  }
-  for (int shard = 0; shard < shards(); ++shard) command_shard(shard, durable::release_command{});
-  const auto broken = durable::broken_channels(channels);
-  for (const auto& [from, to] : broken) {
-    command_shard(static_cast<int>(from), durable::resync_command{to});
-  }
-  return broken.empty() ? saved : nullptr;
-}
-
-simulation::backup_ptr simulation::backup() {
-  for (int attempt = 1; attempt <= 10; ++attempt) {
-    if (auto saved = try_backup()) return saved;
-    run_for(std::chrono::milliseconds{50} * attempt);
-  }
-  fail("in ten backups, the shards disagreed on which messages were received");
-}
-
-void simulation::check_backup(const backup_ptr& from) const {
-  if (!from) fail("the backup is null");
-  if (std::ssize(from->shards) != shards()) fail("the backup has another number of shards");
-}
-
-void simulation::restore(const backup_ptr& from) {
-  check_backup(from);
-  for (int node = 1; node <= nodes(); ++node) kill(node);
-  cluster_->restore(*from);
-  start_all();
-}
-
-void simulation::restore_in_place(const backup_ptr& from, std::optional<int> shards_done) {
-  check_backup(from);
-  const auto only_shard_needs_mark = [this] {
-    const auto replied = await(shard_group(0).query(durable::encode(durable::status_query{})));
-    if (!replied) return false;  // the restore may be meant to repair it
-    const auto status = durable::decode_reply<durable::shard_status>(replied->data.view());
-    return status && durable::needs_restore_mark(*status);
-  };
-  const int marked = shards() > 1 || (client_ && only_shard_needs_mark()) ? shards() : 0;
-  std::uint64_t number = 1;
-  for (int shard = 0; shard < marked; ++shard) {
-    number = std::max(number, status_of(shard).restore.number + 1);
-  }
-  for (int shard = 0; shard < marked; ++shard) {
-    command_shard(shard, durable::restore_command{{number, true}});
-  }
-  for (int shard = 0; shard < std::min(shards(), shards_done.value_or(shards())); ++shard) {
-    cluster_->restore_in_place(shard, ready_leader(shard), *from->shards[shard]);
-  }
-  for (int shard = 0; !shards_done && shard < marked; ++shard) {
-    command_shard(shard, durable::restore_command{{number, false}});
-  }
+  return *found;
 }
 
 void simulation::start_app() {
@@ -302,13 +361,13 @@ void simulation::start_app() {
 }
 
 void simulation::rescue(int shard, int survivor) {
-  check_shard(shard);
+  const auto& members = cluster_->members(number_of(shard));
   check_node(survivor);
-  if (!cluster_->members(shard).contains(survivor) || !is_running(survivor)) {
+  if (!members.contains(survivor) || !members.at(survivor).is_running()) {
     fail("node " + std::to_string(survivor) + " is down or does not hold shard " +
          std::to_string(shard));
   }
-  cluster_->rescue(shard, survivor);
+  cluster_->rescue(number_of(shard), survivor);
 }
 
 std::shared_ptr<durable::app_client> simulation::app_client() {
@@ -317,16 +376,8 @@ std::shared_ptr<durable::app_client> simulation::app_client() {
 }
 
 int simulation::current_leader(int shard) {
-  int found = 0;
-  raft::term highest;
-  for (const auto& [node, member] : cluster_->members(shard)) {
-    if (cluster_->node(node).is_paused) continue;
-    if (const auto term = member.led_term(); term > highest) {
-      found = node;
-      highest = term;
-    }
-  }
-  return found;
+  const auto* const found = cluster_->leader_of(number_of(shard));
+  return found != nullptr ? found->id() : 0;
 }
 
 bool simulation::is_running(int node) {

@@ -29,10 +29,17 @@ void test_cluster::check_node(int node) const {
 }
 
 void test_cluster::check_shard(int shard) const {
+  if (shards() == 0) fail("there is no group yet");
   if (shard < 0 || shard >= shards()) {
     fail("there is no shard " + std::to_string(shard) + "; use 0 to " +
          std::to_string(shards() - 1));
   }
+}
+
+int test_cluster::shard_of_key(std::string_view type, std::string_view key,
+                               std::string_view separator) const {
+  const auto count = static_cast<std::uint32_t>(shards());
+  return static_cast<int>(durable::shard_of(type, key, count, separator));
 }
 
 result test_cluster::propose(std::string command, const propose_options& options) {
@@ -66,7 +73,7 @@ pending_work test_cluster::pending() {
   return all;
 }
 
-bool test_cluster::drain(duration timeout) {
+bool test_cluster::is_idle() {
   // The messages that have ever crossed shards, if no shard has work.
   const auto sent_if_idle = [&]() -> std::optional<std::uint64_t> {
     std::uint64_t sent = 0;
@@ -77,10 +84,14 @@ bool test_cluster::drain(duration timeout) {
     }
     return sent;
   };
+  // Work may move to a shard that was already read, so several shards are read twice.
+  const auto sent = sent_if_idle();
+  return sent && (shards() == 1 || sent == sent_if_idle());
+}
+
+bool test_cluster::drain(duration timeout) {
   for (duration step{10};; step = std::min(step * 2, duration{1000})) {
-    // Work may move to a shard that was already read, so several shards are read twice.
-    const auto sent = sent_if_idle();
-    if (sent && (shards() == 1 || sent == sent_if_idle())) return true;
+    if (is_idle()) return true;
     if (timeout <= duration{}) return false;
     run_for(std::min(step, timeout));
     timeout -= step;
@@ -172,7 +183,8 @@ void test_cluster::inject_fault() {
     return 1 + static_cast<int>(random_.below(static_cast<std::uint32_t>(nodes_)));
   };
   const auto count = static_cast<std::uint32_t>(shards());
-  const int leading = current_leader(count == 1 ? 0 : static_cast<int>(random_.below(count)));
+  const int shard = count <= 1 ? 0 : static_cast<int>(random_.below(count));
+  const int leading = count == 0 ? 0 : current_leader(shard);
   const int other = any_node();
   const int target = random_.below(2) == 0 && leading != 0 ? leading : any_node();
   // Faults may pile up, but mostly they do not, so that the cluster makes progress between them.
