@@ -14,13 +14,14 @@
 namespace troupe::codec {
 namespace {
 
-constexpr std::size_t request_tokens_max = 8;
+constexpr std::size_t request_tokens_max = 9;
 
 constexpr char wait_mark = '>';
 constexpr char part_mark = '#';
 constexpr std::string_view barrier_name = "#barrier";
 constexpr std::string_view control_name = "#control";
 constexpr std::string_view trace_mark = "#trace ";
+constexpr std::string_view channels_mark = "#channels ";
 
 bool is_query(request_kind kind) {
   return kind == request_kind::query || kind == request_kind::query_local;
@@ -47,6 +48,12 @@ void take_trace(request& r) {
   if (r.trace) r.group.erase(0, blank + 1);
 }
 
+void take_channels_mark(request& r) {
+  r.is_for_channels =
+      (r.kind == request_kind::propose || is_query(r.kind)) && r.group.starts_with(channels_mark);
+  if (r.is_for_channels) r.group.erase(0, channels_mark.size());
+}
+
 void take_service(request& r) {
   if (r.kind != request_kind::query_local || !r.group.starts_with(part_mark)) return;
   r.kind = request_kind::service;
@@ -68,12 +75,13 @@ void take_group_id(request& r) {
   r.group.resize(name.size());
 }
 
-/// The reverse of the four functions above. A trace that does not fit is left out.
+/// The reverse of the five functions above. A trace that does not fit is left out.
 std::string spelled_group(const request& r) {
   if (r.service == service_kind::part) return r.part;
   if (r.service == service_kind::barrier) return std::string(barrier_name);
   if (r.service == service_kind::control) return std::string(control_name);
   auto name = exact_name_of(r);
+  if (r.is_for_channels) return std::string(channels_mark) + name;
   if (r.after) {
     const auto suffix = wait_mark + to_string(*r.after);
     return std::string(cut_text(name, request_group_bytes_max - suffix.size())) + suffix;
@@ -100,7 +108,7 @@ void take_quoted_group(request_reply& r) {
 
 request take_request(cursor& c, const std::shared_ptr<const void>& owner) {
   request r;
-  c.array("request", 7, 7);
+  const auto fields = c.array("request", 7, 8);
   r.id = c.number("request.id");
   r.kind = static_cast<request_kind>(
       c.number("request.kind", static_cast<std::uint64_t>(request_kind::propose_session)));
@@ -111,9 +119,11 @@ request take_request(cursor& c, const std::shared_ptr<const void>& owner) {
     r.expected_term = raft::term{c.number("request.expected_term")};
   }
   r.data = part_of(owner, c.binary("request.data"));
+  if (fields == 8) r.caller = c.text("request.caller", request_caller_bytes_max);
   if (c.ok() && r.kind == request_kind{}) {
     c.refuse("request.kind", "must not be 0");
   }
+  take_channels_mark(r);
   take_service(r);
   take_trace(r);
   take_wait(r);
@@ -173,7 +183,8 @@ raft::expected<std::vector<Element>, decode_error> decode_all(const raft::bytes&
 }  // namespace
 
 bool is_for_nodes(const request& r) {
-  return r.kind == request_kind::service || r.trace || r.group.starts_with(part_mark);
+  return r.kind == request_kind::service || r.trace || r.is_for_channels || !r.caller.empty() ||
+         r.group.starts_with(part_mark);
 }
 
 void address_to(request& r, std::string_view group) {
@@ -188,7 +199,7 @@ std::string exact_name_of(const request& r) {
 void append_request(const request& r, std::string& out) {
   string_sink sink{out};
   string_packer p(sink);
-  p.pack_array(7);
+  p.pack_array(r.caller.empty() ? 7 : 8);
   p.pack_uint64(r.id);
   const auto kind = r.service == service_kind::none ? r.kind : request_kind::query_local;
   p.pack_uint8(static_cast<std::uint8_t>(kind));
@@ -203,6 +214,7 @@ void append_request(const request& r, std::string& out) {
   }
   if (r.service == service_kind::barrier) return pack_binary(p, exact_name_of(r));
   pack_binary(p, r.data.view());
+  if (!r.caller.empty()) pack_text(p, r.caller);
 }
 
 void append_reply(const request_reply& r, std::string& out) {

@@ -2,6 +2,7 @@
 // and of the replies. Knows nothing of who answers.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -42,7 +43,9 @@ enum class service_kind : std::uint8_t {
 /// connection. It needs feature::cancelled_waits.
 inline constexpr std::string_view cancel_part = "#cancel";
 
-/// On the wire, the fields from `after` on are spelled within `group`.
+inline constexpr std::size_t request_caller_bytes_max = 1'024;
+
+/// On the wire, the fields from `after` to `is_for_channels` are spelled within `group`.
 struct request {
   std::uint64_t id = 0;  ///< chosen by the sender; unique among its unanswered requests
   request_kind kind = request_kind::propose;
@@ -57,6 +60,10 @@ struct request {
   std::optional<trace_context> trace{};  ///< of a command, from nodes only
   service_kind service = service_kind::none;
   std::string part{};  ///< starts with '#'; see groups/tables/neighbours.hpp
+  /// From nodes only: `data` is a list of channel commands (command_list.hpp), or a channel query.
+  bool is_for_channels = false;
+  /// Of a command, from nodes only: the client's account. It needs feature::channels.
+  std::string caller{};
   friend bool operator==(const request&, const request&) = default;
 };
 

@@ -34,6 +34,11 @@ struct propose_request {
   bool in_session = false;
   clock::time_point came{};  ///< at this node
   trace_ptr trace{};
+  std::string caller{};
+  /// If not empty, `command` is the list of these. Each gets an index, and the last one replies.
+  std::vector<raft::bytes> channel_commands{};
+
+  [[nodiscard]] bool is_for_channels() const { return !channel_commands.empty(); }
 };
 
 struct query_request {
@@ -44,6 +49,7 @@ struct query_request {
   /// The response is only the read index, and the processor is not asked. Must be linearizable.
   bool is_barrier = false;
   std::optional<raft::log_index> after{};  ///< see query_options
+  bool is_for_channels = false;            ///< see actors::waiting_query
 };
 
 class open_batch;
@@ -152,8 +158,11 @@ struct group_spec {
   /// Set by the replica keeper for a shard; empty for a group that is on every node.
   std::string app{};
   bool is_of_kind = false;  ///< `app` is a kind
+  bool is_built_in = false;  ///< see built_in_processor.hpp
 
   [[nodiscard]] bool is_shard() const { return !app.empty(); }
+  /// Whether it sends and receives messages.
+  [[nodiscard]] bool has_channels() const { return gate ? gate->has_channels() : !is_built_in; }
   /// A name that no later group can have: that of codec::exact_group_name() for a kind's group.
   [[nodiscard]] std::string exact_name() const;
   /// For ordinary events. A kind may have thousands of groups, which would flood the log.

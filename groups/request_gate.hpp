@@ -5,6 +5,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <set>
 #include <string>
@@ -61,6 +62,13 @@ class request_gate {
   [[nodiscard]] virtual bool finishes_deletion(std::string_view /*command*/) const { return false; }
   /// If true, the commands of sessions bypass the gate. Otherwise they are rejected.
   [[nodiscard]] virtual bool allows_sessions() const { return false; }
+
+  /// Whether the group sends and receives messages (groups/channels/), which bypass the gate. The
+  /// result must never change.
+  [[nodiscard]] virtual bool has_channels() const { return false; }
+  /// The command::time of the messages and returns that the leader is about to append. They wait
+  /// while it is 0.
+  [[nodiscard]] virtual std::uint64_t message_time_ms() { return 0; }
 
   /// Whether the gate may complete this command later than the entry that holds it is applied.
   [[nodiscard]] virtual bool may_hold_reply(const raft::bytes& /*command*/) const { return false; }

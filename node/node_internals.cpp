@@ -28,6 +28,7 @@
 #include "cluster/planning/replica_keeper.hpp"
 #include "cluster/planning/worker_app_rules.hpp"
 #include "groups/address.hpp"
+#include "groups/channels/channel_carrier.hpp"
 #include "groups/processing/processor_host.hpp"
 #include "groups/replicas/content_checker.hpp"
 #include "groups/replicas/replica_watch.hpp"
@@ -167,6 +168,9 @@ std::optional<start_failure> node::internals::start() {
                             [system = system_.get()] { return system->clock().now(); });
   queries = std::make_shared<groups::query_pool>(*system_, options.query_threads, queries_max);
   figures->queues->add("scanning_queries", queries_max, queries->waiting());
+  carrier = std::make_shared<groups::channel_carrier>(backend, queries);
+  groups::serve_pause(*others, {carrier, &carrier->pause},
+                      [system = system_.get()] { return system->clock().now(); });
   groups::serve_reports(*others, *this, *system_, options.data_directory);
   start_io();
   replica_waker_.start(*system_, *this);

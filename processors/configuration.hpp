@@ -8,12 +8,16 @@
 #include <memory>
 #include <vector>
 
+#include "groups/built_in_processor.hpp"
 #include "processors/configuration/configuration_part.hpp"
 #include "troupe/processor.hpp"
 
 namespace troupe::processors {
 
-class configuration : public processor, public loads_aside, public never_blocks {
+class configuration : public processor,
+                      public loads_aside,
+                      public never_blocks,
+                      public groups::built_in_processor {
  public:
   static constexpr std::string_view group_name = "nacos_config";
   using part_ptr = std::unique_ptr<configuration_part>;

@@ -58,7 +58,7 @@ struct propose_options {
   /// If set, the command fails with term_mismatch unless the leader is in this term.
   std::optional<raft::term> expected_term{};
 
-  // Do not set these two. They are here so that they pass through a group_backend that wraps
+  // Do not set these three. They are here so that they pass through a group_backend that wraps
   // another; without the first, a session's header would be applied as part of the command.
 
   /// Internal: the command starts with a session header.
@@ -66,6 +66,8 @@ struct propose_options {
   /// Internal: records the stages of the write; a client ignores it. The caller keeps it alive in a
   /// trace_ptr until the result arrives, so that these options remain a literal type.
   groups::write_trace* trace = nullptr;
+  /// Internal: becomes command::caller; a client ignores it. It is copied before propose() returns.
+  const std::string* caller = nullptr;
 };
 
 struct query_options {

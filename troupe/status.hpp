@@ -13,6 +13,7 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -68,6 +69,38 @@ struct group_versions {
   std::uint32_t pinned = 0;   ///< no version above it becomes active; 0: not pinned
 };
 
+/// A channel whose receiver takes none of the messages that wait for it.
+struct stalled_channel {
+  std::string receiver;
+  std::chrono::milliseconds stalled_for{};  ///< as far as the current leader has seen
+  std::string why;                          ///< the error of the last attempt
+  std::uint64_t queued = 0;                 ///< messages, at the last attempt
+  friend bool operator==(const stalled_channel&, const stalled_channel&) = default;
+};
+
+/// The messages between a group and others; see state_batch::send().
+struct channel_status {
+  std::uint64_t channels = 0;  ///< one for each receiver, and one for each sender
+  std::uint64_t queued = 0;    ///< messages that are sent, but not yet known to be received
+  std::uint64_t queued_bytes = 0;
+  std::uint64_t gaps = 0;             ///< how often messages to this group were found to be lost
+  std::uint64_t dropped_returns = 0;  ///< returned messages that its processor has rejected
+  bool is_frozen = false;             ///< by a restore
+  bool is_closing = false;            ///< by a removal
+  /// Since this replica has found `is_closing` set.
+  std::chrono::milliseconds closing_for{};
+  /// Since `gaps` has last risen on this replica; none if it has not since the replica started.
+  std::optional<std::chrono::milliseconds> since_last_gap{};
+
+  // Only the leader sets the next two fields.
+
+  /// The channels whose last attempt has failed.
+  std::uint64_t stalled_count = 0;
+  /// Up to 8 of those, the oldest first.
+  std::vector<stalled_channel> stalled{};
+  friend bool operator==(const channel_status&, const channel_status&) = default;
+};
+
 /// One group, as its replica on this node sees it.
 struct group_status {
   struct queue_fill {
@@ -95,6 +128,7 @@ struct group_status {
   std::string app{};        ///< of a shard, or the kind; empty for a group that is on every node
   bool is_of_kind = false;  ///< `app` is a kind
   quota_status quota{};     ///< of a kind's group
+  channel_status channels{};
 };
 
 /// A replica of a shard that the directory does not place on this node. It is kept until the

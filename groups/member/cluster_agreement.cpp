@@ -174,6 +174,10 @@ void cluster_agreement::flushed() {
 
 // ---- the feature level -------------------------------------------------------------------------
 
+codec::group_level cluster_agreement::appended_level() const {
+  return proposed_in_ == replica_.core->soft().term ? std::max(level(), proposed_level_) : level();
+}
+
 bool cluster_agreement::propose_upgrade(clock::time_point now) {
   if (!replica_.leads() || level() == codec::newest_group_level) return true;
   auto& core = *replica_.core;
@@ -191,6 +195,8 @@ bool cluster_agreement::propose_upgrade(clock::time_point now) {
     return false;
   }
   level_.proposed(term);
+  proposed_level_ = *wanted;
+  proposed_in_ = term;
   return true;
 }
 

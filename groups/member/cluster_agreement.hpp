@@ -59,6 +59,8 @@ class cluster_agreement {
 
   /// That of the applied entries, which is below the floor until the level entry is among them.
   [[nodiscard]] codec::group_level level() const { return level_.level(); }
+  /// On the leader: the level at which an entry that it appends now is applied, or a lower one.
+  [[nodiscard]] codec::group_level appended_level() const;
   /// On the leader, proposes a higher level if all nodes support one. False if the core has
   /// rejected that, as it does during a slow write: call again after a tick, also if the group is
   /// idle.
@@ -83,6 +85,8 @@ class cluster_agreement {
   std::shared_ptr<const persistence::group_state> data_;
   raft::log_origin origin_ = raft::log_origin::own;
   level_agreement level_;
+  codec::group_level proposed_level_ = codec::group_level::level_0;
+  raft::term proposed_in_;  ///< the term in which this replica has appended `proposed_level_`
 };
 
 }  // namespace troupe::groups

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <chrono>
+#include <ranges>
 #include <utility>
 
+#include "codec/channel_commands.hpp"
 #include "codec/feature.hpp"
 #include "codec/session_codec.hpp"
 #include "codec/time_stamp.hpp"
@@ -16,17 +18,28 @@ namespace {
 
 using actors::growth_verdict;
 
+/// From the least freeing to the most.
 enum class space_use : std::uint8_t {
   grows,
   finishes_deletion,  ///< it deletes, but may also write
   frees,
 };
 
+/// Only a message is a write. The rest keeps the queues moving, which is what empties them.
+space_use use_of_channel_command(const raft::bytes& command) {
+  const auto operation = codec::channel_operation_of(command.view());
+  if (!operation || *operation == codec::channel_operation::message) return space_use::grows;
+  return *operation == codec::channel_operation::give_back ? space_use::finishes_deletion
+                                                           : space_use::frees;
+}
+
 space_use use_of(const replica_parts& replica, const raft::bytes& command, raft::entry_type type) {
   if (type == raft::entry_type::timed) {
     const auto stamped = codec::decode_stamped(command);
     if (!stamped) return space_use::grows;
     if (stamped->kind == codec::stamped_kind::expiry) return space_use::finishes_deletion;
+    if (stamped->kind == codec::stamped_kind::channel)
+      return use_of_channel_command(stamped->command);
     const bool in_session = stamped->kind == codec::stamped_kind::session_command;
     return use_of(replica, stamped->command,
                   in_session ? raft::entry_type::session : raft::entry_type::data);
@@ -46,6 +59,9 @@ space_use use_of(const replica_parts& replica, const raft::bytes& command, raft:
 }
 
 space_use use_of(const replica_parts& replica, const propose_request& r) {
+  if (r.is_for_channels()) {
+    return std::ranges::min(r.channel_commands | std::views::transform(use_of_channel_command));
+  }
   return use_of(replica, r.command,
                 r.in_session ? raft::entry_type::session : raft::entry_type::data);
 }
@@ -262,7 +278,7 @@ std::vector<propose_request> pass_gate(const replica_parts& replica,
     return await_opening(replica, batch);
   }
   auto* const gate = replica.spec.gate.get();
-  if (gate == nullptr || !replica.leads()) return {};
+  if (gate == nullptr || !replica.leads() || batch.front().is_for_channels()) return {};
   const bool in_session = batch.front().in_session;
   if (in_session && gate->allows_sessions()) return {};
   const auto why = in_session ? error{error_code::invalid_argument,

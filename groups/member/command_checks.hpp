@@ -35,6 +35,7 @@ void start_gate(const replica_parts& replica);
 void connect_gate(const group_spec& spec, actors::fsm_caller_options& caller);
 /// On the leader, lets the gate rewrite `commands`, of which `batch` has the requests. Removes from
 /// both what the gate rejects, and returns those of the removed requests that may be tried again.
+/// Channel commands bypass the gate, but like all others they wait while the group is closed.
 [[nodiscard]] std::vector<propose_request> pass_gate(const replica_parts& replica,
                                                      std::vector<propose_request>& batch,
                                                      std::vector<raft::bytes>& commands);

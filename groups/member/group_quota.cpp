@@ -128,7 +128,9 @@ std::vector<propose_request> group_quota::admit(std::vector<propose_request>& pr
   for (; next != proposals.end(); ++next) {
     const auto command = quota_command_of(*next);
     const auto made = rule_->decide(command);
-    if (made != quota_decision::accept && rule_->may_excuse() && frees_space(replica_, *next)) {
+    // A processor may be wrong about what frees space, but the engine is not.
+    const bool may_excuse = next->is_for_channels() || rule_->may_excuse();
+    if (made != quota_decision::accept && may_excuse && frees_space(replica_, *next)) {
       rule_->excuse(command);
       admitted.push_back(std::move(*next));
       continue;

@@ -15,15 +15,10 @@ group_time::~group_time() {
   if (!voters_.empty()) replica_.node.time->unsubscribe(this);
 }
 
-bool group_time::stamp(std::vector<raft::bytes>& commands, raft::entry_type& type) {
-  if (replica_.data->time_use() == timing::none || !replica_.leads()) return true;
+std::optional<std::uint64_t> group_time::for_commands() {
+  if (replica_.data->time_use() == timing::none || !replica_.leads()) return 0;
   const auto time_ms = follow_voters() ? replica_.node.time->cluster_time_ms(this) : 0;
-  if (time_ms == 0) return false;
-  const auto kind = type == raft::entry_type::session ? codec::stamped_kind::session_command
-                                                      : codec::stamped_kind::command;
-  for (auto& command : commands) command = codec::encode_stamped({kind, time_ms, command});
-  type = raft::entry_type::timed;
-  return true;
+  return time_ms == 0 ? std::nullopt : std::optional<std::uint64_t>(time_ms);
 }
 
 void group_time::applied(const actors::applied& batch) {
@@ -35,12 +30,12 @@ void group_time::applied(const actors::applied& batch) {
   if (follow_voters()) wake_at(due_ms_);
 }
 
-void group_time::update() {
+void group_time::update(const std::function<bool()>& prepare) {
   if (!follow_voters() || due_ms_ == 0 || !replica_.leads() || replica_.is_closed()) return;
   const auto time_ms = replica_.node.time->cluster_time_ms(this);
   if (time_ms < due_ms_) return wake_at(due_ms_);
   const bool is_disk_short = !has_space_to_expire(replica_);
-  if (!is_disk_short) {
+  if (!is_disk_short && prepare()) {
     const std::vector expiry{codec::encode_stamped({codec::stamped_kind::expiry, time_ms})};
     if (const auto at = replica_.core->propose(expiry, std::nullopt, raft::entry_type::timed)) {
       expiry_ = at->last;

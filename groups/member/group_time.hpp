@@ -1,9 +1,11 @@
-// group_time: for a processor that is `timed`, has the leader stamp each command with cluster time,
-// and append an expiry when the processor's next deadline has come. It sets no timer of its own, so
-// an idle group stays quiescent. Independent of how cluster time is found.
+// group_time: for a processor that is `timed`, gives the leader the cluster time for each command,
+// and appends an expiry when the processor's next deadline has come. It sets no timer of its own,
+// so an idle group stays quiescent. Independent of how cluster time is found.
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <optional>
 #include <vector>
 
 #include "groups/member/replica_parts.hpp"
@@ -17,12 +19,13 @@ class group_time {
   group_time(const group_time&) = delete;
   group_time& operator=(const group_time&) = delete;
 
-  /// Does nothing unless this is the leader of a timed group. Otherwise it stamps the commands and
-  /// changes their `type`. False while cluster time is unknown: try again shortly.
-  [[nodiscard]] bool stamp(std::vector<raft::bytes>& commands, raft::entry_type& type);
+  /// The time to stamp commands with; 0 unless this is the leader of a timed group. None while
+  /// cluster time is unknown: try again shortly.
+  [[nodiscard]] std::optional<std::uint64_t> for_commands();
   void applied(const actors::applied& batch);
-  /// Call it in each flush, before the core's output is taken.
-  void update();
+  /// Call it in each flush, before the core's output is taken. It appends an expiry only after
+  /// `prepare` has returned true.
+  void update(const std::function<bool()>& prepare);
   /// The replica no longer leads.
   void forget();
 

@@ -14,6 +14,7 @@
 #include "actors/system_clock.hpp"
 #include "codec/raft_codec.hpp"
 #include "codec/session_codec.hpp"
+#include "codec/time_stamp.hpp"
 #include "groups/member/command_checks.hpp"
 #include "groups/replicas/problems.hpp"
 #include "groups/time/clock_exchange.hpp"
@@ -46,6 +47,14 @@ void send_entries(const Handle& to, Message m, std::size_t count) {
   count <= direct_entries_max ? send_direct(to, std::move(m)) : send(to, std::move(m));
 }
 
+actors::waiting_query waiting_query_of(query_request&& r) {
+  return {.request = std::move(r.request),
+          .deadline = r.deadline,
+          .done = std::move(r.done),
+          .after = r.after,
+          .is_for_channels = r.is_for_channels};
+}
+
 }  // namespace
 
 // ---- starting and stopping ---------------------------------------------------------------------
@@ -70,6 +79,7 @@ void member::begin(actors::loaded_member loaded, clock::time_point now) {
   ticks_.emplace(now, facts.tick);
   status_.started(now);
   start_actors(quota_.meter(std::move(loaded.data)));
+  channels_.started(now);
   notice_link_events(now);
   candidacy_.stand_soon(core().peers(), now);
   membership_.started();
@@ -103,6 +113,7 @@ void member::start_actors(std::shared_ptr<persistence::group_state> data) {
   caller.group = spec.name;
   caller.at_comparison = [all = node.monitors, id = spec.id] { all->reached_comparison(id); };
   connect_gate(spec, caller);
+  channels_.connect(caller);
   replica_.fsm_caller = actors::spawn_fsm_caller(system, std::move(caller));
   timer_ = actors::spawn_election_timer(system, node.ticker, self);
 
@@ -127,6 +138,7 @@ void member::install(const raft::install_snapshot& snapshot) {
   if (replica_.entry) replica_.entry->set_serves(group_entry::service::none);
   permit_.forget();
   time_.forget();
+  channels_.forget();
   close_batch();
   postpone_collected();
   postpone(reads_.take_all());
@@ -169,7 +181,7 @@ void member::query(query_request&& r) {
   if (needs_flush) return queries_.push_back(std::move(r));
   // A local read takes whatever is applied here, so Raft has no part in it.
   actors::serve_queries job;
-  job.queries.push_back({std::move(r.request), r.deadline, std::move(r.done), r.after});
+  job.queries.push_back(waiting_query_of(std::move(r)));
   send(replica_.fsm_caller, std::move(job));
 }
 
@@ -208,6 +220,7 @@ void member::applied(const actors::applied& batch, clock::time_point now) {
                          : batch.index;
   snapshots_.applied(now);
   time_.applied(batch);
+  channels_.applied(batch, now);
   quota_.applied();
   count_applied(replica_, now);
 }
@@ -274,6 +287,7 @@ group_status member::status(clock::time_point now) {
   }
   auto described = status_.describe(now);
   described.quota = quota_.status(now);
+  described.channels = channels_.status(now);
   return described;
 }
 
@@ -309,7 +323,7 @@ void member::flush(clock::time_point now) {
   if (may_propose) start_.leap_if_due(core());
   if (start_.holds_requests()) postpone_collected();
   if (const auto outage = control_.update(now)) divert_collected(*outage);
-  if (may_propose) time_.update();
+  if (may_propose) time_.update([this] { return channels_.note_removals(); });
   if (!waits) may_propose ? propose_collected(now) : postpone_proposals();
   if (!queries_.empty() && pace_.may_read(queries_.size(), core().peers(), now)) {
     postpone(reads_.start(core(), std::exchange(queries_, {})));
@@ -428,7 +442,8 @@ void member::collect(std::vector<propose_request> taken) {
 void member::propose_collected(clock::time_point now) {
   reject_if_disk_is_full(replica_, proposals_);
   const auto differ = [](const propose_request& a, const propose_request& b) {
-    return a.expected_term || b.expected_term || a.in_session != b.in_session;
+    return a.expected_term || b.expected_term || a.in_session != b.in_session ||
+           a.is_for_channels() != b.is_for_channels();
   };
   auto all = quota_.admit(proposals_, now);
   auto first = all.begin();
@@ -442,6 +457,7 @@ void member::propose_collected(clock::time_point now) {
 }
 
 void member::propose_together(std::vector<propose_request> batch, clock::time_point now) {
+  if (batch.front().is_for_channels()) return propose_to_channels(std::move(batch), now);
   // Thesis §6.3: a session's commands carry the leader's time, so that every replica expires the
   // same sessions at the same entry.
   const bool in_session = batch.front().in_session;
@@ -462,7 +478,7 @@ void member::propose_together(std::vector<propose_request> batch, clock::time_po
   if (batch.empty()) return;
 
   auto type = in_session ? raft::entry_type::session : raft::entry_type::data;
-  if (!time_.stamp(commands, type)) {
+  if (!stamp(batch, commands, type) || !channels_.note_removals()) {
     for (auto& r : batch) decline(std::move(r), raft::refusal{});
     return;
   }
@@ -483,6 +499,47 @@ void member::propose_together(std::vector<propose_request> batch, clock::time_po
   batch.erase(middle, batch.end());
   propose_together(std::move(batch), now);
   propose_together(std::move(tail), now);
+}
+
+/// Puts the time and the caller in front of each command and changes their `type`, if there is
+/// either. False while cluster time is unknown.
+bool member::stamp(const std::vector<propose_request>& batch, std::vector<raft::bytes>& commands,
+                   raft::entry_type& type) {
+  const auto time_ms = time_.for_commands();
+  if (!time_ms) return false;
+  const bool has_callers =
+      std::ranges::any_of(batch, [](const auto& r) { return !r.caller.empty(); }) &&
+      channels_.records_callers();
+  if (*time_ms == 0 && !has_callers) return true;
+  const auto kind = type == raft::entry_type::session ? codec::stamped_kind::session_command
+                                                      : codec::stamped_kind::command;
+  for (std::size_t i = 0; i < commands.size(); ++i) {
+    const auto caller = has_callers ? std::string_view(batch[i].caller) : std::string_view();
+    commands[i] = codec::encode_stamped({kind, *time_ms, commands[i], caller});
+  }
+  type = raft::entry_type::timed;
+  return true;
+}
+
+/// Each of these requests has a list of commands, and waits only for the last.
+void member::propose_to_channels(std::vector<propose_request> batch, clock::time_point now) {
+  std::vector<raft::bytes> commands;
+  auto waiting = pass_gate(replica_, batch, commands);
+  commands = channels_.admit(batch, waiting, now);
+  for (auto& r : waiting) decline(std::move(r), raft::refusal{});
+  if (batch.empty()) return;
+  const auto at = core().propose(commands, batch.front().expected_term, raft::entry_type::timed);
+  if (!at) {
+    for (auto& r : batch) decline(std::move(r), at.error());
+    return;
+  }
+  auto first = at->first;
+  for (auto& r : batch) {
+    const auto last = first + (r.channel_commands.size() - 1);
+    replica_.complete_when_applied({at->term, last, last}, r.deadline, std::move(r.done));
+    first = next(last);
+  }
+  permit_.proposed(at->first, at->last, now);
 }
 
 /// The core has appended the batch. Its requests move to the FSM caller, which completes each when
@@ -604,6 +661,7 @@ void member::role_changed(const raft::soft_state& soft, clock::time_point now) {
   if (leads) {
     agreement_.look_soon();
     changes_.look_soon();
+    channels_.elected();
   } else {
     if (candidacy_.made_way()) ++replica_.node.figures->made_way;
     stop_replicators();
@@ -611,6 +669,7 @@ void member::role_changed(const raft::soft_state& soft, clock::time_point now) {
     proposal_times_.forget();
     permit_.forget();
     time_.forget();
+    channels_.forget();
   }
   if (!soft.leader.is_none()) {
     leader_found(soft.leader);
@@ -716,9 +775,7 @@ void member::serve_reads(const std::vector<raft::read_ready>& ready, clock::time
 void member::serve_queries(raft::log_index index, std::vector<query_request> queries) {
   if (queries.empty()) return;
   actors::serve_queries job{index, {}};
-  for (auto& q : queries) {
-    job.queries.push_back({std::move(q.request), q.deadline, std::move(q.done), q.after});
-  }
+  for (auto& q : queries) job.queries.push_back(waiting_query_of(std::move(q)));
   send_direct(replica_.fsm_caller, std::move(job));
 }
 

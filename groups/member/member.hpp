@@ -16,6 +16,7 @@
 #include "groups/member/batch_permit.hpp"
 #include "groups/member/candidacy.hpp"
 #include "groups/member/cluster_agreement.hpp"
+#include "groups/member/group_channels.hpp"
 #include "groups/member/group_pace.hpp"
 #include "groups/member/group_quota.hpp"
 #include "groups/member/group_time.hpp"
@@ -125,6 +126,9 @@ class member {
   void divert_collected(const processor_outage& outage);
   void propose_collected(clock::time_point now);
   void propose_together(std::vector<propose_request> batch, clock::time_point now);
+  [[nodiscard]] bool stamp(const std::vector<propose_request>& batch,
+                           std::vector<raft::bytes>& commands, raft::entry_type& type);
+  void propose_to_channels(std::vector<propose_request> batch, clock::time_point now);
   void accept(std::vector<propose_request>& batch, const raft::proposed& at, clock::time_point now);
   void decline(propose_request&& r, const raft::refusal& why) const;
   static void postpone(const std::vector<query_request>& queries);
@@ -175,6 +179,7 @@ class member {
   // Each part may use those above it.
   cluster_agreement agreement_{replica_};
   group_time time_{replica_};
+  group_channels channels_{replica_, agreement_, time_};
   group_quota quota_{replica_};
   membership_watch membership_{replica_};
   replica_status status_{replica_, agreement_, membership_, reads_, lag_};

@@ -8,6 +8,7 @@
 #include "actors/aside.hpp"
 #include "actors/direct.hpp"
 #include "actors/io_scheduler.hpp"
+#include "groups/built_in_processor.hpp"
 #include "groups/processing/actor_replica.hpp"
 #include "groups/processing/hosted_processor.hpp"
 
@@ -127,6 +128,7 @@ group_spec spec_of(const kind_definition& defined, const group_context& group,
   if (!defined.make) {
     defined.describe(group, pool, spec);
   } else if (auto made = defined.make(group)) {
+    spec.is_built_in = dynamic_cast<const built_in_processor*>(made.get()) != nullptr;
     spec.make_processor = host_maker(std::move(made), pool);
   }
   return spec;

@@ -115,8 +115,12 @@ void send_over_link(const forwarder_options& options, const routed_request& p,
         error_code::unreachable, "node " + to_string(next.to) + " was not reached in time", {}}));
   }
   const auto& facts = *options.facts;
-  const bool can_cancel = p.wait && codec::supports(facts.nodes->connected_level(facts.level_max),
-                                                    codec::feature::cancelled_waits);
+  const auto peers_support = [&facts](codec::feature wanted) {
+    return codec::supports(facts.nodes->connected_level(facts.level_max), wanted);
+  };
+  // No group records a caller until all nodes can read it.
+  if (!r.caller.empty() && !peers_support(codec::feature::channels)) r.caller.clear();
+  const bool can_cancel = p.wait && peers_support(codec::feature::cancelled_waits);
   auto promised = std::make_shared<forwarded_promise>(
       std::move(done), codec::changes_state(r) ? lost_write : lost_read,
       can_cancel ? p.wait : nullptr);

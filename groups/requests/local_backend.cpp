@@ -2,6 +2,7 @@
 
 #include "actors/applying/processor_call.hpp"
 #include "actors/deadline.hpp"
+#include "codec/command_list.hpp"
 #include "codec/frame.hpp"
 #include "codec/session_codec.hpp"
 #include "groups/group_placement.hpp"
@@ -22,8 +23,18 @@ codec::request request_of(codec::request_kind kind, std::string_view group, raft
   return r;
 }
 
+codec::request_kind kind_for(consistency wanted) {
+  return wanted == consistency::local ? codec::request_kind::query_local
+                                      : codec::request_kind::query;
+}
+
 /// False if the request has failed.
 bool fits_in_frame(routed_request& p) {
+  if (p.request.caller.size() > codec::request_caller_bytes_max) {
+    p.fail(error_code::too_large, "the caller's name has more than " +
+                                      std::to_string(codec::request_caller_bytes_max) + " bytes");
+    return false;
+  }
   const auto bytes = p.request.data.size();
   if (bytes <= codec::payload_bytes_max) return true;
   p.fail(error_code::too_large, "a request has " + std::to_string(bytes) + " bytes, at most " +
@@ -53,6 +64,11 @@ bool screen(routed_request& p, request_gate& gate, const std::string* user) {
   return fits_in_frame(p);
 }
 
+/// A gate puts the caller into the command itself.
+void name_caller(codec::request& r, const group_entry& to, const std::string& user) {
+  if (codec::is_command(r) && to.gate() == nullptr && to.has_channels()) r.caller = user;
+}
+
 }  // namespace
 
 local_backend::local_backend(std::shared_ptr<const node_facts> facts,
@@ -75,8 +91,12 @@ void local_backend::submit(codec::request&& request, request_origin origin, comp
   if (p.trace) p.trace->reached("proposed to " + p.request.group);
   p.wait = std::move(origin.wait);
   if (!fits_in_frame(p)) return;
-  const bool may_begin_wait =
-      is_query(p.facts.type) && p.request.kind != codec::request_kind::service && !p.wait;
+  if (p.request.data.size() == 0 && p.facts.type == request_type::local_query && node_->placement) {
+    if (auto layout = node_->placement->tenant_layout(p.request.group)) {
+      return p.finish(*std::move(layout));
+    }
+  }
+  const bool may_begin_wait = is_query(p.facts.type) && is_for_processor(p.request) && !p.wait;
 
   auto entry = together != nullptr ? together->newest() : nullptr;
   if (!entry || !is_addressed_to(p.request, *entry)) entry = find_group(*node_->groups, p.request);
@@ -100,6 +120,7 @@ void local_backend::submit(codec::request&& request, request_origin origin, comp
     // The leader trusts what a node forwards, and a stand-in has no gate to screen it with.
     const bool can_screen = !entry->is_stand_in();
     if (auto* const gate = entry->gate(); gate != nullptr && !screen(p, *gate, origin.user)) return;
+    if (origin.user != nullptr) name_caller(p.request, *entry, *origin.user);
     // Such a client leaves it to this node to find the leader.
     const bool is_entrusted = origin.source == request_source::client && !p.request.forwarded;
     if (is_entrusted && can_screen && !is_query(p.facts.type))
@@ -118,6 +139,7 @@ void local_backend::propose(const std::string& group, raft::bytes command,
   auto r = request_of(options.in_session ? kind::propose_session : kind::propose, group,
                       std::move(command), options.timeout);
   r.expected_term = options.expected_term;
+  if (options.caller != nullptr) r.caller = *options.caller;
   request_origin origin;
   if (options.trace != nullptr) origin.trace = options.trace->shared_from_this();
   auto* const call = actors::processor_call::current();
@@ -138,12 +160,27 @@ void local_backend::query(const std::string& group, raft::bytes request,
 
 void local_backend::query(const std::string& group, raft::bytes request,
                           const query_options& options, wait_ptr wait, completion done) const {
-  using kind = codec::request_kind;
   if (auto* const call = actors::processor_call::current()) call->note_request();
-  auto r = request_of(options.consistency == consistency::local ? kind::query_local : kind::query,
-                      group, std::move(request), options.timeout);
+  auto r = request_of(kind_for(options.consistency), group, std::move(request), options.timeout);
   r.after = options.after;
   submit(std::move(r), {.wait = std::move(wait)}, std::move(done));
+}
+
+void local_backend::propose_to_channels(const std::string& group,
+                                        std::span<const raft::bytes> commands,
+                                        const propose_options& options, completion done) const {
+  auto r = request_of(codec::request_kind::propose, group, codec::encode_command_list(commands),
+                      options.timeout);
+  r.expected_term = options.expected_term;
+  r.is_for_channels = true;
+  submit(std::move(r), {}, std::move(done));
+}
+
+void local_backend::query_channels(const std::string& group, raft::bytes request,
+                                   const query_options& options, completion done) const {
+  auto r = request_of(kind_for(options.consistency), group, std::move(request), options.timeout);
+  r.is_for_channels = true;
+  submit(std::move(r), {}, std::move(done));
 }
 
 void local_backend::transfer(const std::string& group, const std::string& peer,

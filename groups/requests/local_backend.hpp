@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 
 #include "groups/requests/routed_request.hpp"
@@ -33,6 +34,7 @@ class local_backend : public timed_backend {
   [[nodiscard]] const std::shared_ptr<wait_table>& waits() const { return node_->waits; }
   /// From now on every request is told that the node is stopping.
   void stop() { node_->is_stopping = true; }
+  [[nodiscard]] bool is_stopping() const { return node_->is_stopping; }
 
   void submit(codec::request&& request, request_origin origin, completion done) const;
 
@@ -43,6 +45,12 @@ class local_backend : public timed_backend {
   /// For the query of a `wait` that the caller has added to waits(). `done` must finish that.
   void query(const std::string& group, raft::bytes request, const query_options& options,
              wait_ptr wait, completion done) const;
+  /// See groups/channels/channel_calls.hpp. Only the timeout and the term of `options` count.
+  void propose_to_channels(const std::string& group, std::span<const raft::bytes> commands,
+                           const propose_options& options, completion done) const;
+  /// For a codec::channel_query. It does not wait for query_options::after.
+  void query_channels(const std::string& group, raft::bytes request, const query_options& options,
+                      completion done) const;
   /// With `from` a peer, it fails unless this node leads.
   void transfer(const std::string& group, const std::string& peer,
                 std::chrono::milliseconds timeout, completion done,

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "actors/deadline.hpp"
+#include "codec/command_list.hpp"
+#include "groups/group_placement.hpp"
 #include "groups/replicas/control.hpp"
 #include "groups/requests/write_trace.hpp"
 #include "groups/tables/peer_names.hpp"
@@ -23,6 +25,17 @@ void send_unless_empty(const group_entry& entry, request_batch batch) {
 
 consistency consistency_for(request_type type) {
   return type == request_type::local_query ? consistency::local : consistency::linearizable;
+}
+
+/// Whose share a wait counts towards: each group of a kind has its own, but the shards of an app
+/// have one together. Only apps have waits without `after`.
+std::string tenant_of_wait(const request_context& node, const codec::request& r) {
+  if (r.after) return r.group;
+  const auto entry = node.groups->find(r.group);
+  const bool is_of_kind =
+      entry ? entry->is_of_kind()
+            : node.placement && !node.placement->check_name(r.group, false).exact_name.empty();
+  return is_of_kind ? r.group : r.group.substr(0, r.group.find(':'));
 }
 
 }  // namespace
@@ -106,9 +119,7 @@ void routed_request::finish(result outcome) noexcept {
 }
 
 bool routed_request::begin_wait(const std::string* account, std::uint64_t connection) {
-  // Only shards have waits without `after`, and all those of an app are one tenant.
-  auto tenant =
-      request.group.substr(0, request.after ? std::string::npos : request.group.find(':'));
+  auto tenant = tenant_of_wait(*node_, request);
   auto node = std::exchange(node_, nullptr);  // `done_` belongs to the wait from here on
   wait = node->waits->add({.account = account != nullptr ? *account : std::string(),
                            .group = std::move(tenant),
@@ -196,7 +207,7 @@ bool routed_request::admit(const group_entry_ptr& to) {
 /// A query that the gate holds gives up its place, because the gate has its own limit.
 bool routed_request::is_taken_by_gate(clock::time_point now) {
   auto* const gate = entry_->gate();
-  if (gate == nullptr || request.kind == codec::request_kind::service) return false;
+  if (gate == nullptr || !is_for_processor(request)) return false;
   if (request.after) {  // the gate would serve the query without the wait
     fail(error_code::invalid_argument,
          "after: is only for the groups of your own processors; use a watch for '" + request.group +
@@ -232,15 +243,19 @@ void routed_request::offer(const group_entry_ptr& to, clock::time_point now,
   // Also if it stays empty, so that the next request finds its group there.
   auto* const batch = together != nullptr ? &together->batch_for(to) : nullptr;
   if (record.facts.type == request_type::command) {
+    auto listed =
+        r.is_for_channels ? codec::decode_command_list(r.data) : std::vector<raft::bytes>();
+    if (!listed) return offered->fail(error_code::invalid_argument, "expected a list of commands");
     auto fresh = to->proposals().add({r.data, r.expected_term, record.deadline, offered,
                                       r.kind == codec::request_kind::propose_session, record.came_,
-                                      record.trace});
+                                      record.trace, r.caller, *std::move(listed)});
     if (!fresh) return;
     if (batch == nullptr) return send_to_replica(*to, request_batch{std::move(fresh), {}});
     batch->proposals = std::move(fresh);
   } else if (is_query(record.facts.type)) {
-    query_request asked{r.data,  consistency_for(record.facts.type),     record.deadline,
-                        offered, r.kind == codec::request_kind::service, r.after};
+    query_request asked{r.data,           consistency_for(record.facts.type),     record.deadline,
+                        offered,          r.kind == codec::request_kind::service, r.after,
+                        r.is_for_channels};
     if (batch == nullptr) return send_to_replica(*to, std::move(asked));
     batch->queries.push_back(std::move(asked));
   } else if (r.kind == codec::request_kind::transfer) {

@@ -59,6 +59,10 @@ class gathered_requests {
 };
 
 [[nodiscard]] request_type type_of(const codec::request& r);
+/// False for the requests that the engine serves itself, and that no gate sees.
+[[nodiscard]] inline bool is_for_processor(const codec::request& r) {
+  return r.kind != codec::request_kind::service && !r.is_for_channels;
+}
 [[nodiscard]] bool is_addressed_to(const codec::request& r, const group_entry& entry);
 /// Null if this node has no replica of the request's group.
 [[nodiscard]] group_entry_ptr find_group(const local_groups& groups, const codec::request& r);

@@ -125,8 +125,11 @@ class group_entry {
       gate_owner_ = spec.gate;
       gate_.store(spec.gate.get(), std::memory_order_release);
     }
+    has_channels_ = spec.has_channels();
     is_stand_in_ = spec.is_stand_in;
   }
+  /// See group_spec. True until the group is described.
+  [[nodiscard]] bool has_channels() const { return has_channels_.load(); }
   [[nodiscard]] request_gate* gate() const { return gate_.load(std::memory_order_acquire); }
   /// Once this is false, gate() is final.
   [[nodiscard]] bool is_stand_in() const { return is_stand_in_.load(); }
@@ -166,6 +169,7 @@ class group_entry {
   std::shared_ptr<request_gate> gate_owner_;
   std::atomic<request_gate*> gate_{nullptr};
   std::atomic<bool> is_stand_in_{false};
+  std::atomic<bool> has_channels_{true};
   std::atomic<bool> takes_part_{true};
   std::atomic<bool> lacks_data_{false};
   std::atomic<bool> has_snapshot_part_{false};

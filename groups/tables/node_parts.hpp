@@ -27,6 +27,7 @@ namespace troupe::groups {
 class node_clock;
 class batch_limiter;
 class tenant_pace;
+struct channel_carrier;
 
 /// What does not change while a node runs.
 struct node_facts {
@@ -91,6 +92,8 @@ struct node_parts {
   std::shared_ptr<persistence::state_store> states;
   actors::fatal_handler fatal;
   std::shared_ptr<group_placement> placement;  ///< null: every group is on every node
+  /// Null only in tests without a directory. It needs `placement`.
+  std::shared_ptr<channel_carrier> carrier;
 };
 
 }  // namespace troupe::groups

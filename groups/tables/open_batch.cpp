@@ -28,7 +28,8 @@ open_batch::portion open_batch::take_up_to(std::uint64_t cost_max) {
   const auto left = std::span(proposals_).subspan(first_);
   auto end = left.begin();
   for (; end != left.end() && taken.cost < cost_max; ++end) {
-    taken.cost += cost_of(1, end->command.size());
+    taken.cost +=
+        cost_of(std::max<std::size_t>(end->channel_commands.size(), 1), end->command.size());
   }
   taken.is_last = end == left.end();
   if (taken.is_last) {

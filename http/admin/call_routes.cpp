@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cluster/placement/directory/tenant_apps.hpp"
 #include "codec/group_name.hpp"
 #include "groups/requests/local_backend.hpp"
 #include "http/access/client_replies.hpp"
@@ -82,6 +83,7 @@ void call_command(const exchange_ptr& call, const group& to, const text_form& fo
   const auto query = read_query(call->request(), options.timeout);
   if (!query) return call->respond(query.error());
   options.timeout = query->timeout;
+  options.caller = &call->user();
   const bool is_operator = is_from_operator(*call, door);
   auto bytes = bytes_of_typed(call->request().body, form.read_command, is_operator);
   if (!bytes) return call->respond(bytes.error());
@@ -142,7 +144,8 @@ void respond_without_form(const exchange_ptr& call, cluster_view& view,
     bool is_kind = false;
     directory->read([&](const placement::directory& state) {
       const auto* group = placement::lookup(state.groups, route.id);
-      is_kind = group != nullptr && state.class_of(*group) == placement::group_class::of_kind;
+      is_kind = group != nullptr && state.class_of(*group) == placement::group_class::of_kind &&
+                !placement::has_tenants(state, group->app);
     });
     if (!is_kind) return response(without_form);
     return answer_of({error_code::no_leader,
@@ -163,7 +166,7 @@ bool is_app(const groups::cluster_directory* directory, std::string_view name) {
   if (directory == nullptr || name.empty()) return found;
   directory->read([&](const placement::directory& state) {
     const auto* app = placement::lookup(state.apps, std::string(name));
-    found = app != nullptr && !app->is_kind();
+    found = app != nullptr && (!app->is_kind() || placement::has_tenants(state, app->name));
   });
   return found;
 }

@@ -13,12 +13,15 @@
 #include <utility>
 #include <vector>
 
+#include "groups/built_in_processor.hpp"
 #include "nacos/state/naming/switch_values.hpp"
 #include "troupe/processor.hpp"
 
 namespace troupe::processors {
 
-class naming_switches final : public processor, public never_blocks {
+class naming_switches final : public processor,
+                              public never_blocks,
+                              public groups::built_in_processor {
  public:
   static constexpr std::string_view group_name = "naming_switch";
 

@@ -13,12 +13,16 @@
 #include <string_view>
 #include <vector>
 
+#include "groups/built_in_processor.hpp"
 #include "nacos/state/naming/naming_observer.hpp"
 #include "troupe/processor.hpp"
 
 namespace troupe::processors {
 
-class observed_processor : public processor, public loads_aside, public never_blocks {
+class observed_processor : public processor,
+                           public loads_aside,
+                           public never_blocks,
+                           public groups::built_in_processor {
  public:
   /// Call before the processor is added to a node. Without an observer nothing is remembered.
   void observe(std::shared_ptr<naming::naming_observer> observer);

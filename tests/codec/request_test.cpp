@@ -194,7 +194,7 @@ TEST_CASE("a refused request is told by its position, field and limit") {
       refusal_of(from_hex("97 01 01 da0101") + std::string(257, 'g') + from_hex("01 c2 c0 c400")) ==
       "request 0: request.group: 257 bytes, at most 256");
   CHECK(refusal_of(from_hex("9a 01 01 01 01 01 01 01 01 01 01")) ==
-        "request 0: msgpack: more than 8 values in one object is not allowed");
+        "request 0: msgpack: more than 9 values in one object is not allowed");
 }
 
 TEST_CASE("an error code of a later version reads as one that gives the same advice") {

@@ -58,7 +58,8 @@ class tenant final : public troupe::processor {
   explicit tenant(std::string group) : group_(std::move(group)) {}
 
   [[nodiscard]] std::string group() const override { return group_; }
-  troupe::reply apply(const troupe::command& /*c*/, troupe::state_batch& /*state*/) override {
+  troupe::reply apply(const troupe::command& c, troupe::state_batch& /*state*/) override {
+    if (c.data.view() == "who") return troupe::reply::ok(std::string(c.caller));
     fail();
   }
   [[nodiscard]] troupe::reply query(std::string_view /*query*/,

@@ -9,7 +9,7 @@ import unittest
 from actor_routes_test import AUTH, request
 from cluster import Cluster
 from ctl import ctl
-from native_link import PROPOSE, QUERY, NativeLink, pack
+from native_link import PROPOSE, QUERY, REQUESTS, UNKNOWN_GROUP, NativeLink, pack
 from programs import program
 from waiting import wait_until
 
@@ -197,6 +197,16 @@ class CallersTest(ReadersCase):
             for text in texts:
                 self.assertIn(b"the processor failed", text)
                 self.assertEqual(b"planted" in text, token == self.admin, text)
+
+    def test_a_processor_gets_the_account_as_its_caller_and_no_client_can_name_another(self):
+        self.ctl("group", "create", "tenant:named")
+        over_http = request(self.node, "POST", "/admin/v1/groups/tenant:named/command", "who",
+                            {"Authorization": "Bearer " + self.caller})
+        self.assertEqual(over_http.body, b"caller")
+        with contextlib.closing(NativeLink(self.node, secret=self.caller)) as link:
+            self.assertEqual(link.ask(PROPOSE, "tenant:named", b"who").data, b"caller")
+            link.send(REQUESTS, pack([9, PROPOSE, "tenant:named", 100, False, None, b"who", "bob"]))
+            self.assertEqual(link.reply().code, UNKNOWN_GROUP)
 
     def test_a_key_shows_no_events_of_its_previous_run(self):
         def phases(token, key):

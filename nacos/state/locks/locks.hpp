@@ -9,13 +9,14 @@
 #include <functional>
 #include <utility>
 
+#include "groups/built_in_processor.hpp"
 #include "nacos/state/locks/lock_messages.hpp"
 #include "nacos/state/recent_requests.hpp"
 #include "troupe/processor.hpp"
 
 namespace troupe::processors {
 
-class lock_table : public processor, public never_blocks {
+class lock_table : public processor, public never_blocks, public groups::built_in_processor {
  public:
   static constexpr std::string_view group_name = "nacos_lock";
   static constexpr std::uint64_t locks_max_default = 100'000;
