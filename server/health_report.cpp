@@ -157,8 +157,9 @@ std::vector<reported_shard> shards_in(const std::shared_ptr<durable::hosted_app>
                                       const durable::app_report& here) {
   std::vector<reported_shard> all;
   if (app->has_tenants()) {
-    for (const auto& busy : here.busy_tenants)
+    for (const auto& busy : here.busy_tenants) {
       all.push_back({app->tenant(busy.tenant), &busy.shard});
+    }
   } else {
     for (const auto& shard : here.shards) all.push_back({app, &shard});
   }

@@ -89,8 +89,9 @@ class settling_attempt : public std::enable_shared_from_this<settling_attempt> {
   }
 
   void take_closing(const channel_result& reply) {
-    if (!reply && reply.error().reason != error_reason::unsupported)
+    if (!reply && reply.error().reason != error_reason::unsupported) {
       return ask_voters(reply.error());
+    }
     if (!reply) {
       progress_.next = settling_step::remove;  // it can have no channels
     } else if (reply->summary) {

@@ -109,8 +109,9 @@ void count_as_removal(directory& state, const entry_stamp& entry) {
 }
 
 void follow_removals(const directory& state, const entry_stamp& entry, group_record& group) {
-  if (entry.orders_removals && state.is_kind(group.app))
+  if (entry.orders_removals && state.is_kind(group.app)) {
     group.removal_before = state.last_removal();
+  }
 }
 
 outcome check_unregistered(const directory& state, const std::string& name) {

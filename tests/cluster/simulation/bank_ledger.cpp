@@ -115,8 +115,9 @@ std::string bank_ledger::in_flight() const {
 
 std::int64_t bank_ledger::expected_total() const {
   std::int64_t total = 0;
-  for (const auto& [id, own] : accounts_)
+  for (const auto& [id, own] : accounts_) {
     total += initial_units - (own.is_removed ? own.balance : 0);
+  }
   for (const auto& [name, sent] : messages_) total -= sent.is_credited ? 0 : sent.units;
   return total;
 }
