@@ -76,8 +76,9 @@ void running_sender::handle(inputs taken) {
     wakes_at_ms_ = wake_ms;
     const std::chrono::milliseconds pause{wake_ms - std::min(wake_ms, now_ms)};
     backend->run_after(pause, [weak = weak_from_this(), wake_ms] {
-      if (const auto self = weak.lock())
+      if (const auto self = weak.lock()) {
         self->post([&](inputs& in) { in.timers.push_back(wake_ms); });
+      }
     });
   }
 

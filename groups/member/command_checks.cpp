@@ -38,8 +38,9 @@ space_use use_of(const replica_parts& replica, const raft::bytes& command, raft:
     const auto stamped = codec::decode_stamped(command);
     if (!stamped) return space_use::grows;
     if (stamped->kind == codec::stamped_kind::expiry) return space_use::finishes_deletion;
-    if (stamped->kind == codec::stamped_kind::channel)
+    if (stamped->kind == codec::stamped_kind::channel) {
       return use_of_channel_command(stamped->command);
+    }
     const bool in_session = stamped->kind == codec::stamped_kind::session_command;
     return use_of(replica, stamped->command,
                   in_session ? raft::entry_type::session : raft::entry_type::data);

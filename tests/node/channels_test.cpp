@@ -28,8 +28,9 @@ class messenger : public processor {
 
   reply apply(const command& c, state_batch& batch) override {
     const std::string text(c.data.view().substr(0, c.data.view().find('.')));
-    if (c.sender.empty())
+    if (c.sender.empty()) {
       return text == "who" ? reply::ok(std::string(c.caller)) : send(text, batch);
+    }
     if (text == "no" && !c.is_returned) return reply::refused("not wanted");
     auto event = std::string(c.sender) + ' ' + text;
     if (c.is_returned) event += " returned " + std::string(name_of(c.return_code));
@@ -363,8 +364,9 @@ TEST_CASE("below the level of channels, a command has no caller and a group take
   auto& follower = c.at(c.a_follower("plain").value());
   const std::string caller = "bob";
   const propose_options named{.timeout = patience, .caller = &caller};
-  for (auto& [id, n] : c.nodes())
+  for (auto& [id, n] : c.nodes()) {
     CHECK(text_of(n->group("plain").propose("who", named).get()).empty());
+  }
 
   std::promise<groups::channel_result> closed;
   groups::send_channel_command(*follower.inside().backend, "plain", codec::close_channels{},
