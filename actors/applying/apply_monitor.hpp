@@ -156,12 +156,20 @@ class apply_monitor {
   template <class Change>
   void record(const Change& change) {
     const std::scoped_lock lock(guard_);
+    const auto version = facts_.version.active;
     change(facts_);
+    if (facts_.version.active != version && on_new_version_) on_new_version_();
     state_ = facts_.fault().state;
     is_held_ = facts_.held.has_value();
     has_version_to_activate_ = facts_.advice.version_to_activate > facts_.version.active;
   }
   [[nodiscard]] bool has_version_to_activate() const { return has_version_to_activate_.load(); }
+  /// Replaces the function that is called when the active version changes. That happens under a
+  /// lock, so it must neither block nor call this object.
+  void on_new_version(std::function<void()> listener) {
+    const std::scoped_lock lock(guard_);
+    on_new_version_.swap(listener);
+  }
   /// Has no effect if the replica was restarted or kept since `seen`. Both calls also write to the
   /// node's fault log.
   void set_difference(const replica_fault& fault, const replica_facts& seen);
@@ -250,6 +258,7 @@ class apply_monitor {
 
   mutable std::mutex guard_;
   replica_facts facts_;
+  std::function<void()> on_new_version_;
   std::vector<deferred_proposal> deferred_;  ///< of one call of apply
 
   mutable std::mutex handler_guard_;  ///< keeps the call that handler_ points to from ending

@@ -71,13 +71,13 @@ void node_clock::read_at(timeline& line, time_point when) {
   readings_.emplace(when, &line);
 }
 
-std::uint64_t node_clock::cluster_time_ms(const void* who) {
+clock_reading node_clock::read(const void* who) {
   std::unique_lock lock(mutex_);
   auto& line = subscribers_.at(who).follows.value()->second;
   lock.unlock();  // the timeline exists for as long as the caller follows it
-  const auto time_ms = line.clocks.read(read_local_time(), 0).time_ms;
-  if (time_ms == 0) want_samples(true);
-  return time_ms;
+  const auto now = line.clocks.read(read_local_time(), 0);
+  if (now.time_ms == 0) want_samples(true);
+  return now;
 }
 
 void node_clock::wake_at(const void* who, std::uint64_t time_ms, std::function<void()> wake) {

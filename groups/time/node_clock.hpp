@@ -1,7 +1,8 @@
 // node_clock: the only periodic work of a node's shards and timed groups. Once a second it samples
 // the clocks of the other nodes for all of them, and gives each shard a tick. It also has the
-// time and the deadlines of all timed groups. Those with the same voters share one reading, so that
-// idle groups cost nothing. Independent of what a tick or a deadline does. Thread-safe.
+// time and the deadlines of all timed groups, and of the tenants of apps, which get no tick. Those
+// with the same voters share one reading, so that idle groups cost nothing. Independent of what a
+// tick or a deadline does. Thread-safe.
 //
 //   blocks   no; it runs on a loop_actor while it has subscribers
 //   bound    one deadline per subscriber
@@ -42,7 +43,8 @@ class node_clock : public std::enable_shared_from_this<node_clock> {
   /// From now on the subscriber's time is that of these voters. Removes its deadline.
   void follow(const void* who, const std::vector<raft::node_id>& voters);
   /// That time; 0 while it is unknown. Like wake_at(), it requires follow().
-  [[nodiscard]] std::uint64_t cluster_time_ms(const void* who);
+  [[nodiscard]] std::uint64_t cluster_time_ms(const void* who) { return read(who).time_ms; }
+  [[nodiscard]] clock_reading read(const void* who);
   /// Calls `wake` once, like a tick, when that time has reached `time_ms`. Replaces the
   /// subscriber's deadline; 0 only removes it.
   void wake_at(const void* who, std::uint64_t time_ms, std::function<void()> wake);
@@ -86,7 +88,7 @@ class node_clock : public std::enable_shared_from_this<node_clock> {
   std::map<const void*, std::function<void()>> ticks_;  ///< thousands of timed groups have none
   timeline_map timelines_;
   std::set<std::pair<time_point, timeline*>> readings_;  ///< the next of each timeline
-  std::shared_ptr<actors::loop_actor> loop_;  ///< null without subscribers
+  std::shared_ptr<actors::loop_actor> loop_;             ///< null without subscribers
   time_point recheck_at_;
   time_point tick_at_;
 };
