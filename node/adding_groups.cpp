@@ -1,14 +1,12 @@
 // The functions with which a program adds a group or a kind. Each builds a kind_definition, and
 // passes it to node::internals::add(). A fixed group is a definition that is used once.
 
-#include "actors/kind_counts.hpp"
 #include "cluster/directory/app_table.hpp"
 #include "cluster/planning/shard_readiness.hpp"
 #include "codec/group_name.hpp"
 #include "groups/gated_processor.hpp"
 #include "groups/processing/processor_host.hpp"
 #include "node/node_internals.hpp"
-#include "persistence/replica_record.hpp"
 #include "troupe/caf.hpp"
 
 namespace troupe {
@@ -41,12 +39,6 @@ error node::internals::add(kind_definition defined, adds what) {
     return spec.make_processor ? add(std::move(spec)) : invalid("has no processor");
   }
 
-  if (!codec::is_valid_kind(name)) {
-    return {error_code::invalid_argument,
-            "'" + name + "' is not a valid name for a kind: use a letter, then letters, digits, " +
-                "'_' or '-', at most 64 bytes, and not 'cluster'",
-            {}};
-  }
   groups::app_spec app;
   app.name = name;
   app.shard_count = 0;
@@ -54,10 +46,6 @@ error node::internals::add(kind_definition defined, adds what) {
   app.versions = {versions.lowest, versions.highest};
   app.make_group = std::move(make_group);
   app.erased = std::move(erased);
-  actors::start_counting_kind(name);
-  for (const auto& [id, record] : log->replicas()) {
-    if (record->app == name && record->is_live()) app.stored_at_start.insert(id);
-  }
   return add_app(std::move(app));
 }
 

@@ -5,6 +5,7 @@
 
 #include "cluster/directory/app_table.hpp"
 #include "cluster/directory/cluster_directory.hpp"
+#include "cluster/placement/directory/tenant_apps.hpp"
 #include "codec/group_name.hpp"
 #include "node/node_internals.hpp"
 
@@ -24,7 +25,7 @@ error missing_app_in(const cluster_directory& cluster, raft::node_id self,
                      const std::string& name) {
   bool exists = false;
   cluster.read([&](const placement::directory& state) {
-    if (state.is_kind(name)) return;
+    if (state.is_kind(name) && !placement::has_tenants(state, name)) return;
     exists = state.apps.contains(name) || std::ranges::any_of(state.nodes, [&](const auto& node) {
                return !node.second.is_down() && node.second.description.shard_counts.contains(name);
              });
@@ -70,6 +71,14 @@ bool is_kind_on(node& on, const std::string& name) {
   bool is_kind = added && added->is_kind();
   on.inside().cluster->read([&](const auto& state) { is_kind = is_kind || state.is_kind(name); });
   return is_kind;
+}
+
+bool has_tenants_on(node& on, const std::string& name) {
+  if (const auto added = on.inside().apps->find(name)) return added->has_tenants();
+  bool has_tenants = false;
+  on.inside().cluster->read(
+      [&](const auto& state) { has_tenants = placement::has_tenants(state, name); });
+  return has_tenants;
 }
 
 }  // namespace troupe::groups

@@ -24,5 +24,7 @@ error explain_missing_app_locally(node& on, const std::string& name);
 
 /// By the node's program, or by its view of the directory.
 bool is_kind_on(node& on, const std::string& name);
+/// Likewise, whether the kind is an app with a group for each tenant.
+bool has_tenants_on(node& on, const std::string& name);
 
 }  // namespace troupe::groups

@@ -6,6 +6,7 @@
 #include <iterator>
 #include <optional>
 
+#include "actors/kind_counts.hpp"
 #include "actors/logging.hpp"
 #include "cluster/directory/app_table.hpp"
 #include "cluster/planning/replica_keeper.hpp"
@@ -73,6 +74,12 @@ raft::expected<groups::group_spec, std::string> spec_from(const groups::app_spec
 
 error node::internals::add_app(groups::app_spec app) {
   const auto name = app.name;
+  if (app.is_kind() && !codec::is_valid_kind(name)) {
+    return {error_code::invalid_argument,
+            "'" + name + "' is not a valid name for a kind: use a letter, then letters, digits, " +
+                "'_' or '-', at most 64 bytes, and not 'cluster'",
+            {}};
+  }
   if (!codec::is_valid_group_name(name)) {
     return {error_code::invalid_argument, "'" + name + "' is not a valid name for an app", {}};
   }
@@ -82,6 +89,12 @@ error node::internals::add_app(groups::app_spec app) {
   }
   if (groups->find(name) || apps->find(name)) {
     return {error_code::duplicate_group, "this node already has a group '" + name + "'", {}};
+  }
+  if (app.is_kind()) {
+    actors::start_counting_kind(name);
+    for (const auto& [id, record] : log->replicas()) {
+      if (record->app == name && record->is_live()) app.stored_at_start.insert(id);
+    }
   }
   stored->claim(name);
   apps->add(std::move(app));

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -49,7 +50,15 @@ struct app_spec {
   /// Of a kind: the groups that the node had stored when the kind was added. Readiness ignores the
   /// others, or every creation would make the node unready for a moment.
   std::set<raft::group_id> stored_at_start{};
+  /// Of a kind that is an app with a group for each tenant: what a client gets in place of the
+  /// shard count. Otherwise empty.
+  std::string tenant_layout{};
+  /// Of a kind; may be empty. A creation repeats this until it succeeds, instead of waiting for a
+  /// leader. It fails with `refused` and the reason while the group has one, but takes no commands.
+  std::function<void(const std::string& group, std::chrono::milliseconds timeout, completion)>
+      check_start{};
 
+  [[nodiscard]] bool has_tenants() const { return !tenant_layout.empty(); }
   [[nodiscard]] bool is_kind() const { return shard_count == 0; }
   [[nodiscard]] bool allows(std::uint32_t count) const {
     if (is_kind() || count == 0) return count == shard_count;

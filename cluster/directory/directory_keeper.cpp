@@ -7,6 +7,7 @@
 #include "cluster/directory/app_table.hpp"
 #include "cluster/directory/level_check.hpp"
 #include "cluster/directory/record_rules.hpp"
+#include "cluster/placement/directory/tenant_apps.hpp"
 
 namespace troupe::groups {
 namespace {
@@ -106,6 +107,7 @@ placement::node_description directory_keeper::describe_node() const {
     if (app->registration != 0) continue;
     own.supported[app->name] = app->versions;
     own.shard_counts[app->name] = app->shard_count;
+    if (app->has_tenants()) own.supported[placement::tenant_app_mark(app->name)] = {1, 1};
   }
   return own;
 }
