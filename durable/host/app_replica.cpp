@@ -36,10 +36,11 @@ std::string describe_handler(const handler_report& handled) {
 
 }  // namespace
 
-app_replica::reporting_shard::reporting_shard(app_replica& host)
+template <class Place>
+app_replica::reporting_shard::reporting_shard(app_replica& host, Place place)
     : shard(
           host.app(), [&host](const commit_summary& summary) { host.committed(summary); }, {},
-          host.index_),
+          std::move(place)),
       host_(host) {
   set_query_clock([&host] { return host.cluster_time_ms(); });
   set_handler_clock(&coarse_clock_ms);
@@ -47,12 +48,22 @@ app_replica::reporting_shard::reporting_shard(app_replica& host)
 
 app_replica::app_replica(const std::shared_ptr<const app_definition>& app, std::uint32_t index,
                          host_services node, shared_capacity shared,
-                         std::function<void(app_replica&)> stopped, list_handler on_list)
-    : shard_gate(app, codec::shard_group_name(app->name, index, app->shard_count), std::move(node),
-                 std::move(shared)),
+                         std::function<void(app_replica&)> stopped, list_handler on_list,
+                         replica_tenant tenant)
+    : shard_gate(app,
+                 app->has_tenants() ? tenant_group_name(app->name, tenant.name)
+                                    : codec::shard_group_name(app->name, index, app->shard_count),
+                 std::move(node), std::move(shared)),
       index_(index),
       stopped_(std::move(stopped)),
-      on_list_(std::move(on_list)) {}
+      on_list_(std::move(on_list)),
+      tenant_(std::move(tenant)),
+      shard_(make_shard()) {}
+
+app_replica::reporting_shard app_replica::make_shard() {
+  if (!app()->has_tenants()) return {*this, index_};
+  return {*this, shard_tenant{tenant_.name, shared().tenants}};
+}
 
 void app_replica::stop() {
   shard_gate::stop();
@@ -79,7 +90,7 @@ void app_replica::agreed(const codec::agreement& on) {
 void app_replica::update_led_shards() {
   const std::lock_guard lock(workers_mutex_);
   const bool is_led = !has_stopped_ && view().is_leading;
-  if (std::exchange(is_counted_as_led_, is_led) != is_led) led_shards() += is_led ? 1 : -1;
+  if (is_counted_as_led_.exchange(is_led) != is_led) *shared().led_shards += is_led ? 1 : -1;
 }
 
 void app_replica::update_workers(const commit_summary* summary) {
@@ -103,7 +114,7 @@ void app_replica::update_workers(const commit_summary* summary) {
 
 bool app_replica::hold_client_query(const raft::bytes& request, const query_options& options,
                                     completion& done) {
-  if (operation_of(request.view()) != operation::list_actors) return false;
+  if (!on_list_ || operation_of(request.view()) != operation::list_actors) return false;
   const auto sent = decode_query(request.view());
   return sent && on_list_(std::get<actors_query>(*sent), options, done);
 }
@@ -143,7 +154,9 @@ std::shared_ptr<const schema> app_replica::stored_schema() const {
 
 void app_replica::committed(const commit_summary& summary) {
   if (const auto before = view(); before.is_leading && before.status) {
-    if (const auto active = summary.status.schema_version; active > before.status->schema_version) {
+    // Sign-ups would push all other events out of the list.
+    if (const auto active = summary.status.schema_version;
+        active > before.status->schema_version && !app()->has_tenants()) {
       actors::note_event(actors::event_kind::version, std::to_string(active), app()->name);
     }
     const std::lock_guard lock(mutex_);
@@ -207,7 +220,7 @@ void app_replica::log_warnings(const commit_summary& summary) {
   const auto& paused = summary.paused.front();
   actors::log_warning(
       "app {}: actor {}/{} is paused until {}; if this lasts, run: troupectl doctor", group_name(),
-      paused.actor.type, paused.actor.key, end_of_pause(paused));
+      paused.actor.type, paused.actor.key, end_of_pause(paused, {}, app()->has_tenants()));
 }
 
 void app_replica::attempted(const effect_attempt& effect, const attempt_result& outcome) {

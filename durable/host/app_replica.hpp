@@ -4,9 +4,11 @@
 #pragma once
 
 #include <atomic>
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <string>
 
 #include "durable/host/hosted_app.hpp"
 #include "durable/host/shard_gate.hpp"
@@ -14,18 +16,29 @@
 
 namespace troupe::durable {
 
+/// Whose replica it is, in an app with a group for each tenant.
+struct replica_tenant {
+  std::string name{};
+  /// See shard_gate::lacks_schema().
+  std::function<void(std::uint32_t active_version)> lacks_schema{};
+};
+
 /// Create it with std::make_shared.
 class app_replica final : public shard_gate {
  public:
   /// Returns whether it has taken the completion.
   using list_handler = std::function<bool(const actors_query&, const query_options&, completion&)>;
 
-  /// `stopped` is called by stop(), and `on_list` for each list of a native client.
+  /// `stopped` is called by stop(), and `on_list`, if any, for each list of a native client.
   app_replica(const std::shared_ptr<const app_definition>& app, std::uint32_t index,
               host_services node, shared_capacity shared, std::function<void(app_replica&)> stopped,
-              list_handler on_list);
+              list_handler on_list, replica_tenant tenant = {});
 
   [[nodiscard]] std::uint32_t index() const { return index_; }
+  [[nodiscard]] const std::string& tenant() const { return tenant_.name; }
+  [[nodiscard]] std::chrono::steady_clock::time_point created_at() const { return created_at_; }
+  [[nodiscard]] bool is_leading() const { return is_counted_as_led_; }
+  [[nodiscard]] std::size_t waiting_poll_count() const { return polls().size(); }
   /// Keeps this object alive.
   [[nodiscard]] std::shared_ptr<processor> shard_processor();
   /// Null until the replica has loaded or applied one.
@@ -36,6 +49,10 @@ class app_replica final : public shard_gate {
   void add_counters_to(app_counters& total) const;
 
   // request_gate
+  [[nodiscard]] bool has_channels() const override { return app()->has_tenants(); }
+  [[nodiscard]] std::uint64_t message_time_ms() override {
+    return view().is_live() ? cluster_time_ms() : 0;
+  }
   [[nodiscard]] bool sees_skipped_commands() const override { return true; }
   [[nodiscard]] raft::bytes mark_skipped(const raft::bytes& command,
                                          const std::set<std::string>& set_aside) const override {
@@ -59,7 +76,9 @@ class app_replica final : public shard_gate {
  private:
   class reporting_shard final : public shard {
    public:
-    explicit reporting_shard(app_replica& host);
+    /// `place` is an index or a shard_tenant.
+    template <class Place>
+    reporting_shard(app_replica& host, Place place);
     /// See docs/internals/actor-host.md.
     [[nodiscard]] bool followers_may_lag() const override { return true; }
     void leader_started(raft::term /*term*/) override { host_.lead(true); }
@@ -69,6 +88,7 @@ class app_replica final : public shard_gate {
     app_replica& host_;
   };
 
+  [[nodiscard]] reporting_shard make_shard();
   void lead(bool is_leading);
   /// Starts or ends the turns of a worker app's shard, and passes on the commit, if there is one.
   void update_workers(const commit_summary* summary);
@@ -78,11 +98,16 @@ class app_replica final : public shard_gate {
   void log_warnings(const commit_summary& summary);
   void log_handlers(const commit_summary& summary);
   void attempted(const effect_attempt& effect, const attempt_result& outcome) override;
+  void lacks_schema(std::uint32_t active_version) override {
+    if (tenant_.lacks_schema) tenant_.lacks_schema(active_version);
+  }
 
   const std::uint32_t index_;
   const std::function<void(app_replica&)> stopped_;
   const list_handler on_list_;
-  reporting_shard shard_{*this};
+  const replica_tenant tenant_;
+  const std::chrono::steady_clock::time_point created_at_ = std::chrono::steady_clock::now();
+  reporting_shard shard_;
   std::atomic<bool> is_declared_{false};
   std::chrono::steady_clock::time_point next_warning_;
   std::uint64_t next_slow_warning_ms_ = 0;
@@ -91,7 +116,7 @@ class app_replica final : public shard_gate {
   std::mutex workers_mutex_;
   served_version served_;
   bool has_turns_ = false;  ///< the worker_host knows that this replica leads
-  bool is_counted_as_led_ = false;
+  std::atomic<bool> is_counted_as_led_ = false;
   bool has_stopped_ = false;
 };
 

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <chrono>
+#include <compare>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -15,7 +16,6 @@
 #include <memory>
 #include <mutex>
 #include <string>
-#include <utility>
 
 #include "durable/host/caller_shares.hpp"
 #include "troupe/group.hpp"
@@ -31,8 +31,13 @@ class caller_gate : public std::enable_shared_from_this<caller_gate> {
  public:
   static constexpr std::size_t queued_max = 65'536;
 
-  /// A caller and a shard.
-  using queue_id = std::pair<std::string, std::uint32_t>;
+  struct queue_id {
+    std::string caller;
+    std::uint32_t shard = 0;
+    std::string tenant{};  ///< see hosted_app::tenant_name()
+
+    auto operator<=>(const queue_id&) const = default;
+  };
   /// Sends a call with this timeout, from any thread.
   using call_sender = std::function<void(std::chrono::milliseconds, completion)>;
 

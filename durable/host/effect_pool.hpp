@@ -30,6 +30,7 @@ class effect_pool {
     std::uint32_t shard = 0;
     std::uint64_t id = 0;
     std::chrono::milliseconds timeout{};
+    std::string group{};
   };
   struct late_jobs {
     std::uint64_t count = 0;

@@ -1,6 +1,9 @@
 // hosted_app: an app as the rest of its node uses it: its definition, requests to its shards
 // wherever they are, and this node's counters. Independent of HTTP and of CAF.
 //
+// An app with a group for each tenant has one object for the whole app, and tenant() returns one
+// for a tenant. Both look like an app with one shard. The comments say where the first differs.
+//
 // Thread-safe and non-blocking. Requests are trusted: check permissions and set `caller` first.
 #pragma once
 
@@ -10,9 +13,11 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
+#include "codec/group_name.hpp"
 #include "durable/app_definition.hpp"
 #include "durable/effects/effect_report.hpp"
 #include "durable/host/caller_gate.hpp"
@@ -56,20 +61,36 @@ struct app_counters {
   std::map<std::pair<std::string, std::string>, std::uint64_t> ended_runs{};  ///< by type and phase
 };
 
+struct tenant_report {
+  std::string tenant{};
+  shard_report shard{};
+};
+
+/// Of app_report::busy_tenants.
+inline constexpr std::size_t reported_tenants_max = 64;
+
 /// This node's part of an app.
 struct app_report {
-  std::vector<shard_report> shards{};  ///< those with a replica here, in order
-  std::string problem{};               ///< why the app has no shards yet, or cannot run here
+  /// Those with a replica here, in order. For all tenants, their total_of(), if there are any.
+  std::vector<shard_report> shards{};
+  std::string problem{};  ///< why the app has no shards yet, or cannot run here
   std::uint64_t waiting_polls = 0;
   app_counters counters{};
   std::uint64_t running_effects = 0;
   /// Running on this node now, one entry per effect type; also for shards that have left the node.
   std::vector<overdue_effect> overdue_effects{};
+
+  // Only for all tenants.
+  std::uint64_t local_tenants = 0;  ///< those with a replica here
+  /// The replicas here that have a problem, a stop, dead letters, a pause, a gap or pending work,
+  /// roughly in that order. A health check has nothing to say about the others.
+  std::vector<tenant_report> busy_tenants{};
 };
 
 class hosted_app {
  public:
   hosted_app() = default;
+  explicit hosted_app(std::shared_ptr<caller_gate> callers) : callers_(std::move(callers)) {}
   hosted_app(const hosted_app&) = delete;
   hosted_app& operator=(const hosted_app&) = delete;
   virtual ~hosted_app() = default;
@@ -78,6 +99,28 @@ class hosted_app {
   /// Null unless it is a worker app.
   [[nodiscard]] virtual std::shared_ptr<worker_host> workers() const { return nullptr; }
   [[nodiscard]] std::uint32_t shard_count() const { return definition().shard_count; }
+  /// For all tenants, the app's name.
+  [[nodiscard]] virtual std::string group_of(std::uint32_t shard) const {
+    return codec::shard_group_name(definition().name, shard, shard_count());
+  }
+
+  /// Whether this object stands for all tenants of an app.
+  [[nodiscard]] virtual bool has_tenants() const { return false; }
+  /// Null unless has_tenants(). A new, cheap object, for any name: if there is no such tenant, its
+  /// requests fail with unknown_group. It shares callers() with this object.
+  [[nodiscard]] virtual std::shared_ptr<hosted_app> tenant(std::string_view /*name*/) {
+    return nullptr;
+  }
+  /// Empty unless this object is from tenant().
+  [[nodiscard]] virtual std::string_view tenant_name() const { return {}; }
+  /// Up to `limit` tenants whose names are not less than `from`, in order, as far as this node
+  /// knows. Empty unless has_tenants().
+  [[nodiscard]] virtual std::vector<std::string> tenants(std::string_view /*from*/,
+                                                         std::size_t /*limit*/) const {
+    return {};
+  }
+  [[nodiscard]] virtual std::uint64_t tenant_count() const { return 0; }
+
   /// Otherwise this node forwards every command. Only a hint, since it may be out of date.
   [[nodiscard]] virtual bool leads_a_shard() const = 0;
   /// A guess if no schema on this node has the actor's type. propose() and query() then fetch the
@@ -88,6 +131,7 @@ class hosted_app {
 
   /// See shard::active_schema(). For a shard on other nodes, the last that fetch_schema() got, and
   /// before that the program's own. For a worker app, the newest that this node knows of any shard.
+  /// For all tenants, the program's own.
   [[nodiscard]] virtual std::shared_ptr<const schema> active_schema(std::uint32_t shard) const = 0;
   /// False if active_schema() needs fetch_schema() first.
   [[nodiscard]] virtual bool knows_schema(std::uint32_t shard) const = 0;
@@ -95,11 +139,19 @@ class hosted_app {
                             std::function<void(error)> done) = 0;
 
   /// One attempt, forwarded to the shard's leader. Decode the response with decode_reply().
+  ///
+  /// For all tenants, a command that names an actor goes to that actor's tenant. Any other goes to
+  /// each tenant, a few at a time and each with the whole timeout, and their replies are merged. If
+  /// some fail, the others keep its effect, and the error names one. An ID means something only in
+  /// one tenant, so a command that has one fails with invalid_argument.
   virtual void propose(std::uint32_t shard, const shard_command& command,
                        const propose_options& options, completion done) = 0;
   /// Served by this node's replica, or else by another node's. A poll_query with a `wait_ms` is
   /// held until has_update(), at most for poll_wait_ms_max, and ends a second before the timeout.
   /// It needs a place in the node's wait_table.
+  ///
+  /// For all tenants, a query goes to the tenant of its actor. A schema_query gets the program's
+  /// schema, and the others fail with invalid_argument.
   virtual void query(std::uint32_t shard, const shard_query& query, const query_options& options,
                      completion done) = 0;
   /// Like query(), to the actor's shard, for a client of this `account`. Returns a function that
@@ -109,14 +161,20 @@ class hosted_app {
                                      const query_options& options, completion done) = 0;
 
   [[nodiscard]] virtual app_report report() const = 0;
+  /// This node's part of another node's survey(). For all tenants it is one report: the total of
+  /// those that this node leads, with their number as its `shard`.
+  [[nodiscard]] virtual std::vector<shard_report> reports_for_survey() const {
+    return report().shards;
+  }
   /// Asks all nodes, for up to a second. `done` gets one report for each shard, in order: its
-  /// leader's, or else that of the replica that has applied most.
+  /// leader's, or else that of the replica that has applied most. For all tenants it gets the total
+  /// of their leaders' reports, which is leading; its problem counts the tenants that have none.
   virtual void survey(std::function<void(std::vector<shard_report>)> done) = 0;
   /// The attempts and last errors of pending effects, which only their shards' leaders know. Takes
   /// the IDs of one page, of any shards, and ignores those beyond page_items_max. Asks the other
   /// nodes for up to a second, unless this one leads all those shards. `done` is called once, on
   /// any thread, with the effects by ID. One is missing if its leader has not responded: show its
-  /// progress as unknown. One that has ended has 0 attempts.
+  /// progress as unknown. One that has ended has 0 attempts. For all tenants, it finds none.
   virtual void progress_of_effects(
       const std::vector<std::uint64_t>& /*ids*/,
       const std::function<void(std::map<std::uint64_t, effect_progress>)>& done) {

@@ -91,7 +91,7 @@ std::uint64_t leader_work::run(const shard_status& status, std::uint32_t active_
 void leader_work::start(effect_attempt effect, std::uint32_t shard) {
   using std::chrono::milliseconds;
   const milliseconds timeout(effect.timeout_ms);
-  effect_pool::job_facts facts{effect.name, shard, effect.id, timeout};
+  effect_pool::job_facts facts{effect.name, shard, effect.id, timeout, services_->group};
   auto job = [to = inbox_, services = services_, timeout, effect = std::move(effect)] {
     const auto now = std::chrono::time_point_cast<milliseconds>(std::chrono::system_clock::now());
     const attempt current{effect.key, effect.number, now + timeout, {}, effect.stop_flag};

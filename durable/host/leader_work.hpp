@@ -22,6 +22,7 @@ namespace troupe::durable {
 
 struct leader_services {
   std::shared_ptr<const app_definition> app;
+  std::string group;
   std::function<void(driver_request, completion)> send;
   /// On the effect's thread, after each attempt.
   std::function<void(const effect_attempt&, const attempt_result&)> attempted;

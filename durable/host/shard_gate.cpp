@@ -15,8 +15,12 @@ namespace {
 
 /// Short, because the next attempt is harmless and may find a new leader.
 constexpr std::chrono::seconds delivery_timeout{3};
-/// The driver sets no timer for later work, so that an idle shard has none. See tick().
-constexpr std::uint64_t timer_horizon_ms = 2'000;
+
+std::shared_ptr<shard_clock> clock_for(const app_definition& app, const std::string& group,
+                                       const host_services& node, std::function<void()> wake) {
+  return app.has_tenants() ? make_shared_clock(node.time, std::move(wake))
+                           : make_own_clock(node.time, node.facts->self, group, std::move(wake));
+}
 
 }  // namespace
 
@@ -26,18 +30,17 @@ shard_gate::shard_gate(std::shared_ptr<const app_definition> app, std::string gr
       group_(std::move(group)),
       node_(std::move(node)),
       shared_(std::move(shared)),
-      node_clock_(node_.time),
-      clocks_(std::make_shared<groups::voter_clocks>(node_.facts->self, node_clock_->samples())),
+      clock_(clock_for(*app_, group_, node_, [loop = loop_] { loop->wake(); })),
       polls_(std::make_shared<waiting_polls>(
           [node = node_, group = group_](raft::bytes request, const auto& options, auto done) {
             node.query(group, std::move(request), options, std::move(done));
           },
-          [loop = loop_] { loop->wake(); })) {}
+          [loop = loop_] { loop->wake(); })) {
+  if (app_->has_tenants()) view_.floor = codec::level_of(codec::feature::tenant_apps);
+}
 
 void shard_gate::start(caf::actor_system& system) {
-  node_clock_->subscribe(this, system, [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->tick();
-  });
+  clock_->start(system);
   loop_->start(system, [self = shared_from_this()](actors::loop_actor::time_point now) {
     auto pause_ms = groups::clock_samples::interval_ms;
     // The driver may have lost a request or an attempt. A new one finds its work in the shard.
@@ -51,7 +54,7 @@ void shard_gate::start(caf::actor_system& system) {
 }
 
 void shard_gate::stop() {
-  node_clock_->unsubscribe(this);
+  clock_->stop();
   loop_->stop();
   // Not shutting_down, which ends a watch: the shard may only have moved.
   polls_->release(error_code::no_leader);
@@ -129,7 +132,7 @@ error shard_gate::stamp(std::vector<raft::bytes>& commands) {
   if (!is_live) return {error_code::no_leader, group_ + ' ' + std::string(not_live_text), {}};
   const leader_stamp now{cluster_time_ms(), lineage};
   if (now.time_ms == 0) {
-    node_clock_->want_samples(true);
+    node_.time->want_samples(true);
     return {error_code::no_leader, "cluster time is unknown", {}};
   }
   for (auto& command : commands) {
@@ -148,19 +151,6 @@ bool shard_gate::finishes_deletion(std::string_view command) const {
   const auto replica = view();
   return !replica.is_leading ||
          (replica.status && replica.status->next_tick_ms == replica.status->now_ms);
-}
-
-groups::clock_reading shard_gate::read_clock() {
-  const auto now = clocks_->read(groups::read_local_time(), shard_ms_);
-  if (now.has_jumped) {
-    actors::log_warning("group {}: the clock moved forward by over an hour", group_);
-  }
-  const auto before = clock_state_.exchange(now.state);
-  if (now.state == groups::clock_state::disagreeing && before != now.state) {
-    actors::log_warning("group {}: the clocks of the connected voters disagree; synchronize them",
-                        group_);
-  }
-  return now;
 }
 
 // ---- the replica -------------------------------------------------------------------------------
@@ -185,7 +175,7 @@ void shard_gate::agreed(const codec::agreement& on) {
 }
 
 void shard_gate::configured(const raft::configuration& members) {
-  clocks_->set_voters(members.voters);
+  clock_->set_voters(members.voters);
   loop_->wake();
 }
 
@@ -201,7 +191,7 @@ void shard_gate::observe(const shard_status& status, bool is_reloaded) {
   std::unique_lock lock(mutex_);
   const bool has_work = is_reloaded || !view_.status || has_new_work(*view_.status, status);
   view_.status = status;
-  shard_ms_ = status.now_ms;
+  clock_->set_shard_time(status.now_ms);
   // A restore can lower the position, and a driver ignores a status that seems older.
   if (is_reloaded) ++view_.drivers;
   const bool is_leading = view_.is_leading;
@@ -211,21 +201,16 @@ void shard_gate::observe(const shard_status& status, bool is_reloaded) {
 
 // ---- background work ---------------------------------------------------------------------------
 
-/// Followers read the clock too; see cluster_clock.hpp. An idle shard's loop is not woken.
-void shard_gate::tick() {
-  if (due_ms_ <= cluster_time_ms() + timer_horizon_ms) loop_->wake();
-}
-
 /// Returns the time until the next turn, or never_ms.
 std::uint64_t shard_gate::take_turn() {
   const auto replica = view();
   const auto monotonic_ms = groups::read_local_time().monotonic_ms;
   const auto cluster_ms = cluster_time_ms();
-  node_clock_->want_samples(cluster_ms == 0);
+  node_.time->want_samples(cluster_ms == 0);
   const auto poll_ms = polls_->run(monotonic_ms);
-  const auto driver_ms = drive(replica, cluster_ms);
+  const auto driver_ms = clock_->wake_at(drive(replica, cluster_ms), cluster_ms);
   return std::min(poll_ms == never_ms ? never_ms : poll_ms - std::min(poll_ms, monotonic_ms),
-                  driver_ms > timer_horizon_ms ? never_ms : driver_ms);
+                  driver_ms);
 }
 
 void shard_gate::inspect_work(const std::function<void(const leader_work&)>& read) const {
@@ -233,26 +218,38 @@ void shard_gate::inspect_work(const std::function<void(const leader_work&)>& rea
   if (work_) read(*work_);
 }
 
-/// Returns the time until the driver needs another turn.
+/// Returns the cluster time at which the driver needs another turn.
 std::uint64_t shard_gate::drive(const replica_view& replica, std::uint64_t now_ms) {
   const std::lock_guard lock(work_mutex_);
   if (!replica.is_leading || replica.drivers != work_driver_) work_.reset();
-  due_ms_ = never_ms;
   const auto watched = replica.may_work() ? monitor() : nullptr;
   if (!watched) return never_ms;
-  if (now_ms == 0) return groups::node_clock::recheck_ms;
+  if (now_ms == 0) return 0;
   if (!work_) {
     work_.emplace(services_for_leader(), *loop_, *shared_.effects, replica.agreement.lineage);
     work_driver_ = replica.drivers;
   }
-  const bool may_upgrade = !app_->has_workers && replica.status->schema_version < app_->version;
-  const auto active = may_upgrade ? watched->facts().version.active : app_->version;
-  const auto wake_ms = work_->run(status_for_driver(replica), active, now_ms);
-  // A new active version sends no notice. Only the first schema is urgent.
-  due_ms_ = may_upgrade ? 0 : wake_ms;
-  const bool is_new = may_upgrade && replica.status->schema_version == 0;
-  return std::min(wake_ms - std::min(wake_ms, now_ms),
-                  is_new ? groups::node_clock::recheck_ms : never_ms);
+  const auto active = active_version(*replica.status, *watched);
+  const auto due_ms = work_->run(status_for_driver(replica), active, now_ms);
+  const bool can_declare = replica.status->schema_version != 0 || active >= app_->version;
+  return can_declare ? due_ms : std::min(due_ms, seek_schema(active, now_ms));
+}
+
+/// As far as the driver needs to know it.
+std::uint32_t shard_gate::active_version(const shard_status& status,
+                                         actors::apply_monitor& watched) {
+  if (app_->has_workers || status.schema_version >= app_->version) return app_->version;
+  watched.on_new_version([loop = loop_] { loop->wake(); });
+  return watched.facts().version.active;
+}
+
+/// Returns when to call it again.
+std::uint64_t shard_gate::seek_schema(std::uint32_t version, std::uint64_t now_ms) {
+  if (std::exchange(sought_version_, version) != version || now_ms >= next_search_ms_) {
+    next_search_ms_ = now_ms + 1'000;
+    lacks_schema(version);
+  }
+  return next_search_ms_;
 }
 
 leader_services shard_gate::services_for_leader() {
@@ -272,7 +269,7 @@ leader_services shard_gate::services_for_leader() {
       backend->submit(std::move(command), {groups::request_source::peer}, std::move(done));
     }
   };
-  return {app_, std::move(send),
+  return {app_, group_, std::move(send),
           [weak = weak_from_this()](const auto& effect, const auto& outcome) {
             if (const auto self = weak.lock()) self->attempted(effect, outcome);
           }};

@@ -16,13 +16,13 @@
 #include "durable/host/effect_pool.hpp"
 #include "durable/host/host_services.hpp"
 #include "durable/host/leader_work.hpp"
+#include "durable/host/shard_clock.hpp"
 #include "durable/host/waiting_polls.hpp"
 #include "groups/request_gate.hpp"
-#include "groups/time/node_clock.hpp"
-#include "groups/time/voter_clocks.hpp"
 
 namespace troupe::durable {
 
+class tenant_memory;
 class worker_host;
 
 /// What the shards of one app share on a node.
@@ -31,6 +31,7 @@ struct shared_capacity {
   std::shared_ptr<effect_pool> effects = std::make_shared<effect_pool>();
   std::shared_ptr<worker_host> workers{};  ///< only for a worker app; its owner must stop it
   std::shared_ptr<std::atomic<int>> led_shards = std::make_shared<std::atomic<int>>(0);
+  std::shared_ptr<tenant_memory> tenants{};  ///< only for an app that has them
 };
 
 /// Create it with std::make_shared.
@@ -77,11 +78,12 @@ class shard_gate : public groups::request_gate, public std::enable_shared_from_t
     codec::agreement agreement{};
     std::uint64_t drivers = 0;  ///< rises whenever the driver must start over
     bool is_leading = false;
+    codec::group_level floor = codec::oldest_live_level;  ///< higher for a tenant
 
-    /// False until the replica has applied the entry of the oldest live level: its group is new, or
+    /// False until the replica has applied the entry of that level: its group is new, or
     /// it is replaying what an earlier release has stored. Until then it stamps no command, drives
     /// no work and gives workers no turns, so none of that code has to ask for a lower level.
-    [[nodiscard]] bool is_live() const { return agreement.level >= codec::oldest_live_level; }
+    [[nodiscard]] bool is_live() const { return agreement.level >= floor; }
     /// Whether the replica runs the driver and gives workers their turns.
     [[nodiscard]] bool may_work() const { return is_leading && status && is_live(); }
   };
@@ -95,10 +97,10 @@ class shard_gate : public groups::request_gate, public std::enable_shared_from_t
   [[nodiscard]] const host_services& services() const { return node_; }
   [[nodiscard]] waiting_polls& polls() const { return *polls_; }
   [[nodiscard]] worker_host* workers() const { return shared_.workers.get(); }
-  [[nodiscard]] std::atomic<int>& led_shards() const { return *shared_.led_shards; }
+  [[nodiscard]] const shared_capacity& shared() const { return shared_; }
   [[nodiscard]] replica_view view() const;
   [[nodiscard]] raft::node_id self() const { return node_.facts->self; }
-  groups::clock_reading read_clock();
+  groups::clock_reading read_clock() { return clock_->read(); }
   /// 0 if it is unknown.
   [[nodiscard]] std::uint64_t cluster_time_ms() { return read_clock().time_ms; }
   [[nodiscard]] std::shared_ptr<actors::apply_monitor> monitor() const;
@@ -110,38 +112,39 @@ class shard_gate : public groups::request_gate, public std::enable_shared_from_t
   [[nodiscard]] virtual shard_status status_for_driver(const replica_view& replica) const {
     return *replica.status;
   }
+  /// On the leader's loop, once a second while the shard has no schema and the active version is
+  /// older than the program's. The driver cannot declare that version's schema.
+  virtual void lacks_schema(std::uint32_t /*active_version*/) {}
   /// On the effect's thread.
   virtual void attempted(const effect_attempt& /*effect*/, const attempt_result& /*outcome*/) {}
 
  private:
-  void tick();
-
   // On the loop.
   std::uint64_t take_turn();
   std::uint64_t drive(const replica_view& replica, std::uint64_t now_ms);
+  std::uint32_t active_version(const shard_status& status, actors::apply_monitor& watched);
+  std::uint64_t seek_schema(std::uint32_t version, std::uint64_t now_ms);
   [[nodiscard]] leader_services services_for_leader();
 
   const std::shared_ptr<const app_definition> app_;
   const std::string group_;
   const host_services node_;
   const shared_capacity shared_;
-  const std::shared_ptr<groups::node_clock> node_clock_;
   /// Shared, because polls that outlive this object wake it.
   const std::shared_ptr<actors::loop_actor> loop_ =
       std::make_shared<actors::loop_actor>("app_driver", actors::loop_actor::runs::on_io_threads);
-  const std::shared_ptr<groups::voter_clocks> clocks_;
+  const std::shared_ptr<shard_clock> clock_;
   const std::shared_ptr<waiting_polls> polls_;
 
   mutable std::mutex mutex_;
   replica_view view_;
-  std::atomic<groups::clock_state> clock_state_{groups::clock_state::unknown};
-  std::atomic<std::uint64_t> shard_ms_{0};       ///< shard_status::now_ms of the view
-  std::atomic<std::uint64_t> due_ms_{never_ms};  ///< cluster time at which the driver needs a turn
 
   // Only the loop changes these.
   mutable std::mutex work_mutex_;  ///< locked before mutex_
   std::optional<leader_work> work_;
   std::uint64_t work_driver_ = 0;
+  std::uint32_t sought_version_ = 0;  ///< of the last lacks_schema()
+  std::uint64_t next_search_ms_ = 0;
 };
 
 }  // namespace troupe::durable

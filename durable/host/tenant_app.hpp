@@ -1,0 +1,19 @@
+// tenant_app: the hosted_app of an app with a group for each tenant. To the rest of the node, such
+// an app is a kind. It keeps nothing for a tenant but its local replica, and visits all of those
+// only for a report. Independent of how groups are created, placed and removed.
+#pragma once
+
+#include <memory>
+
+#include "cluster/directory/app_table.hpp"
+#include "durable/app_definition.hpp"
+#include "durable/host/host_services.hpp"
+#include "troupe/node.hpp"
+
+namespace troupe::durable {
+
+/// Its `host` is a hosted_app. `parts` must outlive the calls of its functions.
+groups::app_spec spec_of_tenant_app(std::shared_ptr<const app_definition> app,
+                                    const host_services& services, node::internals& parts);
+
+}  // namespace troupe::durable
