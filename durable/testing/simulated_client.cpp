@@ -64,8 +64,9 @@ class client_request : public std::enable_shared_from_this<client_request> {
     std::vector<int> candidates;
     for (const auto& [id, member] : cluster_.members(shard_)) {
       if (from_ != 0 && !cluster_.is_connected(from_, id)) continue;
-      if (request_.query ? member.is_running() : !member.led_term().is_none())
+      if (request_.query ? member.is_running() : !member.led_term().is_none()) {
         candidates.push_back(id);
+      }
     }
     if (candidates.empty()) return retry();
     const int id = candidates[cluster_.events().random(choices()) % candidates.size()];

@@ -160,15 +160,15 @@ void simulated_member::propose(const simulated_request& request, completion done
 }
 
 void simulated_member::propose_channel(const simulated_request& request, completion done) {
-  using operation = codec::channel_operation;
+  using channel_op = codec::channel_operation;
   wake_after({});
   for (const auto& command : request.channel_commands) {
     const auto what = codec::channel_operation_of(command.view());
-    if (cluster_.node(id_).has_paused_channels && what != operation::thaw &&
-        what != operation::close) {
+    if (cluster_.node(id_).has_paused_channels && what != channel_op::thaw &&
+        what != channel_op::close) {
       return done(failed_with(error_code::overloaded, "a backup has paused the channels"));
     }
-    const bool needs_time = (what == operation::message || what == operation::give_back) &&
+    const bool needs_time = (what == channel_op::message || what == channel_op::give_back) &&
                             (replica_->is_timed() || program().app);
     const auto time_ms = needs_time ? cluster_time_ms() : 0;
     if (needs_time && time_ms == 0) return done(time_is_unknown());

@@ -131,7 +131,7 @@ bool simulation::try_to_save_shards(durable::simulated_backup& saved) {
 bool simulation::pin_groups(durable::simulated_backup& saved) {
   const paused_channels pause(*cluster_);
   const auto& directory = cluster_->directory();
-  for (const auto listed = directory.groups(); const auto number : listed) {
+  for (const auto existing = directory.groups(); const auto number : existing) {
     durable::checkpoint_ptr pinned;
     for (const auto deadline = now() + grace; !pinned; pinned = try_to_pin(*cluster_, number)) {
       // Its senders may have been saved before they learned what it had received.
@@ -223,7 +223,7 @@ void simulation::restore(const backup_ptr& from) {
     auto& state = states[numbers[i]] = frozen(*from->shards[i], {}, restores_);
     state.point.index = state.point.index + groups::index_margin;
   }
-  for (const auto listed = cluster_->directory().groups(); const auto number : listed) {
+  for (const auto existing = cluster_->directory().groups(); const auto number : existing) {
     const bool has_kind = !codec::kind_named_by(cluster_->directory().at(number).name).empty();
     if (has_kind && !states.contains(number)) cluster_->remove_group(number);
   }
