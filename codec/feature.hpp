@@ -34,6 +34,8 @@ enum class feature : std::uint8_t {
   rescue_leaps = 8,
   /// A node cancels a wait that it has forwarded, once that has ended.
   cancelled_waits = 8,
+  /// Groups send each other messages, and a command names its caller.
+  channels = 8,
 
   // ---- the cluster ------------------------------------------------------------------------------
   /// Workers can register apps in the directory.
@@ -119,6 +121,8 @@ enum class feature : std::uint8_t {
   repeated_starts = 8,
   /// The result of a turn has the time that its handlers saw, so that no later one sees less.
   turn_times = 8,
+  /// An app can have a group for each tenant, in place of hashed shards.
+  tenant_apps = 8,
 
   // ---- workers ----------------------------------------------------------------------------------
   /// A worker app keeps its earlier versions and who declared them, and an operator can go back.

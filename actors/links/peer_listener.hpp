@@ -61,7 +61,7 @@ class peer_service {
   virtual void filter(const codec::hello& /*from*/,
                       std::vector<codec::group_message>& /*arrived*/) {}
   virtual void messages(std::vector<codec::group_message> arrived) = 0;
-  /// What one frame brought. Each request is answered exactly once through `sink`.
+  /// What one frame brought, or a part of it. Each request is answered exactly once through `sink`.
   virtual void requests(std::vector<codec::request> arrived,
                         const std::shared_ptr<reply_sink>& sink) = 0;
   /// Called once, without locks, after the last requests() of this reply_sink::connection().

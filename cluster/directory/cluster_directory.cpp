@@ -87,6 +87,7 @@ class replicated_directory final : public cluster_directory {
     view_->read([&](const placement::directory& state) { found = state.mode; });
     return found;
   }
+  [[nodiscard]] std::uint64_t last_removal() const override { return view_->last_removal(); }
   [[nodiscard]] std::optional<raft::term> leading_term() const override {
     return view_->leading_term();
   }
