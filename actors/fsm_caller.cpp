@@ -160,8 +160,9 @@ void ask_processor(caller_state& state, std::vector<waiting_query> queries) {
       error{error_code::no_leader, "the processor exited before it replied to the query", {}});
   for (auto& query : queries) {
     query.done->if_dropped(lost);
-    if (query.after)
+    if (query.after) {
       query.done = std::make_shared<indexed_promise>(query.done, state.applied, lost);
+    }
   }
   if (state.options.mark_skipped) {
     // So the list stays within twice the queries that are pending.
@@ -486,8 +487,9 @@ void expire(self_pointer self) {
   if (!state.applying.empty() && now >= state.handed_over + sweep_interval) state.last_late = {};
   serve_ready_queries(self);
   if (!state.proposals.empty()) sweep_by(self, first_deadline);
-  if (!state.queries.empty())
+  if (!state.queries.empty()) {
     sweep_by(self, state.queries.first_deadline(), idle_sweep_interval_max);
+  }
   if (state.last_late <= state.applied || now >= state.late.due()) return apply_next(self);
   state.next_sweep.set(self, state.options.ticker, state.late.due());
 }

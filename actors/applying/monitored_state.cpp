@@ -53,8 +53,9 @@ void monitored_state::reload() {
   const auto summary = codec::supports(level, codec::feature::channels) ? channel_summary_of(*own)
                                                                         : codec::channel_summary{};
   std::unique_lock lock(guard_);
-  if (summary != codec::channel_summary{})
+  if (summary != codec::channel_summary{}) {
     summary_ = std::make_unique<codec::channel_summary>(summary);
+  }
   digests_.is_enabled = codec::supports(level, codec::feature::replica_digests);
   digests_.stored = persistence::digest_of(*own);
   const auto now = digests_;

@@ -73,8 +73,9 @@ class channel_step {
     if (row.sent == 0 || row.bound != wanted.expected) return mismatch();
     if (row.bound != wanted.tenant) {
       const auto head = head_of(row);
-      if (head && is_for_predecessor(*head, wanted.tenant, wanted.removal_before))
+      if (head && is_for_predecessor(*head, wanted.tenant, wanted.removal_before)) {
         return mismatch();
+      }
       row.bound = wanted.tenant;
       row.base = row.acknowledged;
     }
@@ -173,8 +174,9 @@ class channel_step {
     if (summary.is_closing && !message.is_sender_closing) {
       return channel_waits("the group is being removed");
     }
-    if (message.proof != summary.fence)
+    if (message.proof != summary.fence) {
       return channel_reply{.outcome = channel_outcome::stale_proof};
+    }
     if (message.previous > received && !message.is_head) {
       return channel_reply{.outcome = channel_outcome::out_of_order};
     }
@@ -183,8 +185,9 @@ class channel_step {
     }
     // Returns have no limit, so a sender that takes none must be slowed down. The group with the
     // shorter queue always accepts, so two groups never wait for each other.
-    if (!has_reached(summary.queued, channel_queue_max, channel_backlog_factor))
+    if (!has_reached(summary.queued, channel_queue_max, channel_backlog_factor)) {
       return std::nullopt;
+    }
     const auto backlog = records_.outgoing(message.sender).queued;
     if (has_reached(backlog, channel_queue_max, channel_backlog_factor) &&
         fullness_of(backlog) > fullness_of(message.sender_queue)) {

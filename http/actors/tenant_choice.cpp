@@ -56,8 +56,9 @@ or_refusal<app_ptr> tenant_for_path(const app_ptr& app, const request& r, const 
   if (path.segments == 2) {
     if (!query.add_form(r.query)) return malformed_part("query: " + std::string(bad_escape));
     start = query.find("prefix").value_or("");
-    if (start.empty())
+    if (start.empty()) {
       return needs_one_tenant(*app, "prefix", "it must start with a tenant's name");
+    }
   }
   const auto tenant = tenant_at_start(*app, path.actor.type, start);
   if (!tenant) return raft::unexpected(tenant.error());

@@ -463,8 +463,9 @@ TEST_CASE("the digest covers what a command sends, and in which order", "[channe
   };
   const auto expected = digest_after("b<x b<y");
   CHECK(digest_after("b<x b<y") == expected);
-  for (const auto* other : {"", "b<y", "b<y b<x", "b<x c<y"})
+  for (const auto* other : {"", "b<y", "b<y b<x", "b<x c<y"}) {
     CHECK(digest_after(other) != expected);
+  }
   CHECK(digest_after("b<x no") == digest_after(""));
 }
 
@@ -489,8 +490,9 @@ TEST_CASE_METHOD(two_groups, "the news names the receivers of committed messages
 
 TEST_CASE_METHOD(two_groups, "rows are read in pages, and messages in batches", "[channels]") {
   std::string command = "b<x b<y b<z";
-  for (std::size_t i = 0; i < codec::channel_list_max; ++i)
+  for (std::size_t i = 0; i < codec::channel_list_max; ++i) {
     command += " c:" + std::to_string(i) + "<x";
+  }
   a.apply(command);
   const auto head = a.queue("b").messages.at(0).sequence;
   const auto batch = actors::read_channel_batches(*a.own(), {{{"b", head}}, 1}).batches.at(0);
