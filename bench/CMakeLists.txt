@@ -5,9 +5,11 @@ file(GLOB programs CONFIGURE_DEPENDS programs/*.cpp)
 file(GLOB actor_scenarios CONFIGURE_DEPENDS durable/*.cpp)
 file(GLOB nacos_loads CONFIGURE_DEPENDS nacos/*.cpp)
 file(GLOB tenant_loads CONFIGURE_DEPENDS tenant_loads/*.cpp)
+file(GLOB channel_loads CONFIGURE_DEPENDS channel_loads/*.cpp)
 troupe_folder(bench DEPENDS troupe::processors
               PRIVATE_DEPENDS Boost::headers Threads::Threads nlohmann_json::nlohmann_json
-              WITHOUT ${programs} ${actor_scenarios} ${nacos_loads} ${tenant_loads})
+              WITHOUT ${programs} ${actor_scenarios} ${nacos_loads} ${tenant_loads}
+                      ${channel_loads})
 
 if(TROUPE_APPS)
   add_executable(troupe-bench programs/troupe_bench.cpp)
@@ -48,10 +50,15 @@ if(TROUPE_APPS)
   add_executable(troupe-bench-neighbour-node EXCLUDE_FROM_ALL
                  programs/troupe_bench_neighbour_node.cpp)
   target_link_libraries(troupe-bench-neighbour-node PRIVATE troupe::server_core)
+  # Built on request, for bench/channels.
+  add_executable(troupe-bench-channels EXCLUDE_FROM_ALL programs/troupe_bench_channels.cpp
+                 ${channel_loads})
+  target_link_libraries(troupe-bench-channels PRIVATE troupe_bench troupe::backup troupe::allocator
+                        nlohmann_json::nlohmann_json)
   set_target_properties(troupe-bench troupe-bench-writers troupe-bench-node troupe-bench-actors
                         troupe-bench-actors-node troupe-bench-actors-workflows troupe-bench-nacos
                         troupe-bench-group-faults troupe-bench-tenants troupe-bench-neighbour
-                        troupe-bench-neighbour-node
+                        troupe-bench-neighbour-node troupe-bench-channels
                         PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/apps")
   if(TROUPE_NACOS)  # built on request, for bench/growth
     add_executable(troupe-bench-growth-node EXCLUDE_FROM_ALL programs/troupe_bench_growth_node.cpp)

@@ -23,7 +23,19 @@ constexpr std::chrono::milliseconds pause{20};
 /// A transfer is asked for again when it came to nothing.
 constexpr std::chrono::milliseconds between_transfers{200};
 
-/// Ports that were free a moment ago, all different: they are held together.
+std::vector<std::string> led_by(node& n) {
+  auto answered = std::make_shared<std::promise<node_status>>();
+  auto future = answered->get_future();
+  n.status([answered](node_status s) { answered->set_value(std::move(s)); });
+  std::vector<std::string> names;
+  for (const auto& g : future.get().groups) {
+    if (g.core.soft.role == raft::role::leader) names.push_back(g.name);
+  }
+  return names;
+}
+
+}  // namespace
+
 std::vector<std::string> free_addresses(std::size_t count) {
   boost::asio::io_context io;
   std::vector<tcp::acceptor> held;
@@ -41,19 +53,6 @@ bool is_ready(node& n) {
   n.readiness([answered](const auto& reasons) { answered->set_value(reasons.empty()); });
   return future.get();
 }
-
-std::vector<std::string> led_by(node& n) {
-  auto answered = std::make_shared<std::promise<node_status>>();
-  auto future = answered->get_future();
-  n.status([answered](node_status s) { answered->set_value(std::move(s)); });
-  std::vector<std::string> names;
-  for (const auto& g : future.get().groups) {
-    if (g.core.soft.role == raft::role::leader) names.push_back(g.name);
-  }
-  return names;
-}
-
-}  // namespace
 
 raft::expected<std::unique_ptr<local_cluster>, std::string> local_cluster::start(
     const std::string& directory, const load_options& load) {

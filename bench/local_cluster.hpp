@@ -13,6 +13,10 @@
 
 namespace troupe::bench {
 
+/// Ports that were free a moment ago, all different: they are held together.
+std::vector<std::string> free_addresses(std::size_t count);
+bool is_ready(node& n);
+
 class local_cluster {
  public:
   /// Ready when it returns, and each node leads a third of the groups; else why not. The nodes'

@@ -1,0 +1,35 @@
+// nodes: a cluster in this process for bench/channels, and a way to keep it busy. Every function
+// throws std::runtime_error if a request fails.
+#pragma once
+
+#include <cstddef>
+#include <filesystem>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "troupe/node.hpp"
+
+namespace troupe::bench {
+
+void require(const error& why);
+
+class nodes {
+ public:
+  /// Returns once they are ready. `add` gives a node its kinds and apps.
+  nodes(const std::filesystem::path& directory, std::size_t count,
+        const std::function<error(node&)>& add);
+
+  [[nodiscard]] node& at(std::size_t number) const { return *all_[number % all_.size()]; }
+
+ private:
+  std::vector<std::unique_ptr<node>> all_;
+};
+
+/// Starts request `number`, which must call `done` once.
+using request_starter = std::function<void(std::size_t number, std::function<void(error)> done)>;
+
+/// Runs `count` requests, `in_flight` at a time.
+void run_requests(std::size_t count, std::size_t in_flight, const request_starter& start);
+
+}  // namespace troupe::bench

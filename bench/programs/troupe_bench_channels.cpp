@@ -1,0 +1,173 @@
+// troupe-bench-channels: one measurement of bench/channels, on nodes in this process. It prints its
+// figures as one line of JSON.
+#include <unistd.h>
+
+#include <chrono>
+#include <cstdlib>
+#include <ctime>
+#include <format>
+#include <fstream>
+#include <iostream>
+#include <map>
+#include <nlohmann/json.hpp>
+#include <thread>
+
+#include "bench/channel_loads/nodes.hpp"
+#include "bench/channel_loads/programs.hpp"
+#include "troupe/recovery.hpp"
+
+namespace {
+
+using namespace troupe;
+using namespace troupe::bench;
+using namespace std::chrono_literals;
+using figures = std::map<std::string, double>;
+using std::filesystem::path;
+
+constexpr std::size_t in_flight = 4'096;
+constexpr auto patience = 60s;
+
+double cpu_seconds() {
+  return static_cast<double>(std::clock()) / CLOCKS_PER_SEC;
+}
+
+double seconds_of(const std::function<void()>& work) {
+  const auto start = std::chrono::steady_clock::now();
+  work();
+  return std::chrono::duration<double>(std::chrono::steady_clock::now() - start).count();
+}
+
+/// Of the second of two runs. The first opens channels, and fills caches.
+double cpu_us_each(std::size_t count, const std::function<void(std::size_t count)>& run) {
+  run(count / 4);
+  const auto before = cpu_seconds();
+  run(count);
+  return (cpu_seconds() - before) * 1e6 / static_cast<double>(count);
+}
+
+double resident_mib() {
+  double pages = 0;
+  std::ifstream("/proc/self/statm") >> pages >> pages;
+  return pages * static_cast<double>(sysconf(_SC_PAGESIZE)) / (1U << 20U);
+}
+
+/// All forms are called `t`. "hashed" has this many shards.
+std::function<error(node&)> program(const std::string& form, std::size_t groups) {
+  return [=](node& n) {
+    if (form == "kind") return n.add_kind("t", [](auto&) { return std::make_shared<relay>(); });
+    auto pages = app("t").actors<page>();
+    return n.add(form == "hashed" ? pages.shards(static_cast<int>(groups))
+                                  : pages.shard_per_tenant());
+  };
+}
+
+std::string group_name(std::size_t number) {
+  return std::format("t:{}", number);
+}
+
+void sign_up(const nodes& cluster, std::size_t groups) {
+  run_requests(groups, 256, [&](std::size_t number, auto done) {
+    cluster.at(number).create_group(group_name(number), patience, std::move(done));
+  });
+}
+
+void propose(const nodes& cluster, std::size_t group, std::string text,
+             const std::function<void(error)>& done) {
+  cluster.at(group)
+      .group(group_name(group))
+      .propose(shared_bytes(std::move(text)), {.timeout = patience},
+               [done](const result& r) { done(r ? error{} : r.error()); });
+}
+
+void call(const ref<page>& actor, const std::function<void(error)>& done) {
+  actor.call(bench::visit{}, {.timeout = patience},
+             [done](const auto& r) { done(r ? error{} : r.error()); });
+}
+
+void await_messages(const nodes& cluster, std::size_t groups, std::size_t sent) {
+  const auto end = std::chrono::steady_clock::now() + patience;
+  for (std::size_t received = 0; received != sent; std::this_thread::sleep_for(50ms)) {
+    if (std::chrono::steady_clock::now() > end) {
+      throw std::runtime_error(std::format("{} of {} messages have arrived", received, sent));
+    }
+    received = 0;
+    for (std::size_t i = 0; i < groups; ++i) {
+      const auto counted = cluster.at(i).group(group_name(i)).query("").get();
+      received += std::stoull(std::string(counted.value().data.view()));
+    }
+  }
+}
+
+/// A message includes the command that sends it. Each group sends to the next.
+figures messages(const path& directory, std::size_t groups) {
+  const nodes cluster(directory, 3, program("kind", groups));
+  sign_up(cluster, groups);
+  std::size_t sent = 0;
+  const auto plain = [&](std::size_t count) {
+    run_requests(count, in_flight, [&](std::size_t number, const auto& done) {
+      propose(cluster, number % groups, "a command of thirty-two bytes...", done);
+    });
+  };
+  const auto sending = [&](std::size_t count) {
+    run_requests(count, in_flight, [&](std::size_t number, const auto& done) {
+      propose(cluster, number % groups, ">" + group_name((number + 1) % groups), done);
+    });
+    await_messages(cluster, groups, sent += count);
+  };
+  return {{"command_us", cpu_us_each(200'000, plain)},
+          {"message_us", cpu_us_each(100'000, sending)}};
+}
+
+figures calls(const path& directory, const std::string& form, std::size_t groups) {
+  const nodes cluster(directory, 3, program(form, groups));
+  if (form != "hashed") sign_up(cluster, groups);
+  std::vector<ref<page>> pages;
+  for (std::size_t i = 0; i < 40 * groups; ++i) {
+    pages.emplace_back(cluster.at(0), "t",
+                       std::format("{}/p{}", form == "hashed" ? i : i % groups, i));
+  }
+  return {{"call_us", cpu_us_each(60'000, [&](std::size_t count) {
+             run_requests(count, in_flight, [&](std::size_t number, const auto& done) {
+               call(pages[number % pages.size()], done);
+             });
+           })}};
+}
+
+/// One node, whose tenants have one row each.
+figures tenants(const path& directory, const std::string& form, std::size_t groups) {
+  figures found;
+  const path backup = directory / "backup";
+  {
+    const nodes cluster(directory / "saved", 1, program(form, groups));
+    found["sign_up_s"] = seconds_of([&] { sign_up(cluster, groups); });
+    run_requests(groups, 256, [&](std::size_t number, const auto& done) {
+      if (form == "kind") return propose(cluster, number, "one row", done);
+      call(ref<page>(cluster.at(0), "t", std::format("{}/p", number)), done);
+    });
+    std::this_thread::sleep_for(5s);
+    const auto before = cpu_seconds();
+    std::this_thread::sleep_for(10s);
+    found["idle_percent"] = (cpu_seconds() - before) * 10;
+    found["resident_mib"] = resident_mib();
+    found["backup_s"] = seconds_of([&] { require(back_up(cluster.at(0), backup)); });
+  }
+  const nodes cluster(directory / "restored", 1, program(form, groups));
+  found["restore_s"] = seconds_of([&] { require(restore(cluster.at(0), backup)); });
+  return found;
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {  // NOLINT(bugprone-exception-escape): ends the benchmark
+  const std::vector<std::string> words(argv + 1, argv + argc);
+  if (words.size() != 4) {
+    std::cerr << "usage: troupe-bench-channels DIRECTORY messages|calls|tenants kind|app|hashed "
+                 "GROUPS\n";
+    return 2;
+  }
+  const auto groups = std::stoul(words[3]);
+  const auto found = words[1] == "messages" ? messages(words[0], groups)
+                     : words[1] == "calls"  ? calls(words[0], words[2], groups)
+                                            : tenants(words[0], words[2], groups);
+  std::cout << nlohmann::json(found) << '\n';
+}
