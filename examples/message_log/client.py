@@ -9,5 +9,5 @@ with troupe.Client() as client:
         orders.call("append", text=text)
     for record in orders.call("fetch", consumer="billing"):
         print(record["offset"], record["text"])
-        orders.call("commit", consumer="billing", offset=record["offset"])
+        orders.call("commit", consumer="billing", to=record["offset"])
     print("left:", orders.call("fetch", consumer="billing"))

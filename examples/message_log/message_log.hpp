@@ -39,7 +39,7 @@ struct wallet {
     return balance -= m.amount;
   }
   void on(troupe::context&, credit m) { balance += m.amount; }
-  // After an error, such as a tenant that does not exist, nobody has got the amount.
+  // After an error, such as a tenant that does not exist, the amount has not arrived.
   void on(troupe::context&, const troupe::response_of<void>& response) {
     if (!response) balance += sent.at(response.id);
     sent.erase(response.id);
@@ -48,12 +48,12 @@ struct wallet {
 };
 
 // clang-format off
-struct record { std::int64_t offset = 0; std::string text;      TROUPE_FIELDS(record, offset, text) };
-struct append { std::string text;                               TROUPE_FIELDS(append, text) };
-struct fetch  { std::string consumer;                           TROUPE_FIELDS(fetch, consumer) };
-struct commit { std::string consumer; std::int64_t offset = 0;  TROUPE_FIELDS(commit, consumer, offset) };
-struct retain { std::int64_t seconds = 0;                       TROUPE_FIELDS(retain, seconds) };
-struct expire { std::int64_t offset = 0;                        TROUPE_FIELDS(expire, offset) };
+struct record { std::int64_t offset = 0; std::string text;  TROUPE_FIELDS(record, offset, text) };
+struct append { std::string text;                           TROUPE_FIELDS(append, text) };
+struct fetch  { std::string consumer;                       TROUPE_FIELDS(fetch, consumer) };
+struct commit { std::string consumer; std::int64_t to = 0;  TROUPE_FIELDS(commit, consumer, to) };
+struct retain { std::int64_t seconds = 0;                   TROUPE_FIELDS(retain, seconds) };
+struct expire { std::int64_t offset = 0;                    TROUPE_FIELDS(expire, offset) };
 // clang-format on
 
 struct topic {
@@ -83,8 +83,8 @@ struct topic {
     return {};
   }
   troupe::outcome<void> on(troupe::context& c, const commit& m) {
-    if (m.offset < 1 || m.offset > last) return troupe::reject("no record has had this offset");
-    c.table<std::int64_t>("consumers").put(m.consumer, m.offset);
+    if (m.to < 1 || m.to > last) return troupe::reject("no record has had this offset");
+    c.table<std::int64_t>("consumers").put(m.consumer, m.to);
     return {};
   }
   // The records after the consumer's last commit, up to about 64 KiB.
