@@ -31,7 +31,7 @@ std::optional<std::vector<raft::bytes>> decode_command_list(const raft::bytes& l
   std::vector<raft::bytes> commands;
   auto rest = list.view();
   while (rest.size() >= listed_size_bytes) {
-    const auto size = load_big_endian<std::uint32_t>(rest.data());
+    const auto size = load_big_endian<std::uint32_t>(&rest.front());
     rest.remove_prefix(listed_size_bytes);
     if (size > rest.size()) return std::nullopt;
     commands.push_back(list.part(rest.substr(0, size)));

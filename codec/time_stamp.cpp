@@ -52,7 +52,7 @@ std::optional<stamped_command> decode_stamped(const raft::bytes& data) {
   auto rest = all.substr(stamp_bytes);
   if ((first & caller_flag) == 0) return stamped_command{kind, time_ms, data.part(rest)};
   if (!may_have_caller(kind) || rest.size() < caller_size_bytes) return std::nullopt;
-  const std::size_t size = load_big_endian<std::uint16_t>(rest.data());
+  const std::size_t size = load_big_endian<std::uint16_t>(&rest.front());
   rest.remove_prefix(caller_size_bytes);
   if (size == 0 || size > rest.size()) return std::nullopt;
   return stamped_command{kind, time_ms, data.part(rest.substr(size)), rest.substr(0, size)};

@@ -122,6 +122,7 @@ figures calls(const path& directory, const std::string& form, std::size_t groups
   const nodes cluster(directory, 3, program(form, groups));
   if (form != "hashed") sign_up(cluster, groups);
   std::vector<ref<page>> pages;
+  pages.reserve(40 * groups);
   for (std::size_t i = 0; i < 40 * groups; ++i) {
     pages.emplace_back(cluster.at(0), "t",
                        std::format("{}/p{}", form == "hashed" ? i : i % groups, i));

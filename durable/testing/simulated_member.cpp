@@ -113,7 +113,7 @@ void simulated_member::submit(const simulated_request& request, completion done)
   } else if (request.channel_commands.empty()) {
     propose(request, std::move(done));
   } else {
-    propose_channel(request, std::move(done));
+    propose_channel(request, done);
   }
 }
 
@@ -159,7 +159,7 @@ void simulated_member::propose(const simulated_request& request, completion done
   wake_after({});  // requests of the same millisecond share a batch
 }
 
-void simulated_member::propose_channel(const simulated_request& request, completion done) {
+void simulated_member::propose_channel(const simulated_request& request, const completion& done) {
   using channel_op = codec::channel_operation;
   wake_after({});
   for (const auto& command : request.channel_commands) {

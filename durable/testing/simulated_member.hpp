@@ -94,7 +94,7 @@ class simulated_member {
   /// Gives the core the ticks that have passed. False if the node is down or paused.
   bool advance();
   void propose(const simulated_request& request, completion done);
-  void propose_channel(const simulated_request& request, completion done);
+  void propose_channel(const simulated_request& request, const completion& done);
   void start_read(read asked, consistency wanted);
   /// Appends one entry, behind the news of a removal if the log does not have that yet.
   raft::expected<raft::proposed, raft::refusal> append(std::string_view data, raft::entry_type type,

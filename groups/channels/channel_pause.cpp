@@ -19,7 +19,7 @@ result take_pause(channel_pause& pause, std::string_view request, channel_pause:
     return raft::unexpected(
         error{error_code::invalid_argument, "expected a backup's number and a duration", {}});
   }
-  const auto backup = codec::load_big_endian<std::uint64_t>(request.data());
+  const auto backup = codec::load_big_endian<std::uint64_t>(&request.front());
   const std::chrono::milliseconds duration{
       codec::load_big_endian<std::uint32_t>(request.data() + sizeof(backup))};
   if (pause.set(backup, duration, now)) return response{};

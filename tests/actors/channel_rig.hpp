@@ -101,6 +101,7 @@ class channel_rig {
   [[nodiscard]] std::vector<codec::channel_message> messages_for(const std::string& receiver) {
     const auto batch = queue(receiver);
     std::vector<codec::channel_message> all;
+    all.reserve(batch.messages.size());
     for (const auto& one : batch.messages) {
       all.push_back(actors::message_for(name, tenant, summary(), batch.row, one));
     }

@@ -76,6 +76,7 @@ TEST_CASE("an app's tenants are saved together, and stay stopped in another clus
     from.pay("a", "b", 1);
     std::atomic<int> paid = 0;
     const std::jthread load([&](const std::stop_token& stop) {
+      // NOLINTNEXTLINE(bugprone-random-generator-seed): the same load in every run
       for (std::minstd_rand random(1); !stop.stop_requested(); ++paid) {
         const give payment{tenants[random() % 3], static_cast<std::int64_t>(1 + (random() % 999))};
         static_cast<void>(from.of(tenants[random() % 3]).call(payment).get());

@@ -149,6 +149,7 @@ TEST_CASE_METHOD(tenant_client, "a client remembers a bounded number of tenants"
   client = std::make_shared<app_client>(purse_group, node, shards);
   REQUIRE(pay("acme/a"));
   std::vector<std::weak_ptr<lane_pool>> pools;
+  pools.reserve(shard_map::tenants_max + 100);
   for (std::size_t n = 0; n < shard_map::tenants_max + 100; ++n) {
     pools.emplace_back(shards->find(purse_group, {"wallet", std::to_string(n)}).lanes);
   }
