@@ -188,12 +188,30 @@ bool may_serve_queries(const caller_state& state) {
   return state.last_late <= state.applied && !state.data->monitor().is_blocked();
 }
 
+/// The entry that closes a group for its removal is no change that anyone waits for. So from then
+/// on a wait stays until the removal ends it with unknown_group, or its time is over.
+void serve_unless_closing(self_pointer self, std::vector<waiting_query> ready) {
+  auto& state = self->state;
+  const auto is_wait = [](const waiting_query& query) { return query.after.has_value(); };
+  if (std::ranges::any_of(ready, is_wait) && state.data->channel_summary().is_closing) {
+    for (auto& query : std::exchange(ready, {})) {
+      if (!is_wait(query)) {
+        ready.push_back(std::move(query));
+        continue;
+      }
+      sweep_by(self, query.deadline, idle_sweep_interval_max);
+      state.queries.add(raft::log_index{UINT64_MAX}, std::move(query));
+    }
+  }
+  ask_processor(state, std::move(ready));
+}
+
 void serve_ready_queries(self_pointer self) {
   auto& state = self->state;
   if (state.queries.empty() || state.queries.first_needed() > state.applied) return;
   // No message says when the processor is free.
   if (!may_serve_queries(state)) return sweep_by(self, self->clock().now());
-  ask_processor(state, state.queries.take_ready(state.applied));
+  serve_unless_closing(self, state.queries.take_ready(state.applied));
 }
 
 /// A new leader's state holds every acknowledged command only once it has applied an entry of its
@@ -537,7 +555,7 @@ void take_queries(self_pointer self, serve_queries& ready) {
     sweep_by(self, needed <= state.applied ? now : q.deadline, idle_sweep_interval_max);
     state.queries.add(needed, std::move(q));
   }
-  ask_processor(state, std::move(due));
+  serve_unless_closing(self, std::move(due));
 }
 
 /// This replica may be cut off. A query that is dropped is sent again, perhaps to another, and

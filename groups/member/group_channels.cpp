@@ -165,7 +165,8 @@ std::vector<raft::bytes> group_channels::admit(std::vector<propose_request>& bat
       continue;
     }
     const auto time_ms = time_for(r);
-    if (!time_ms || !note_removals()) {
+    // Before `close`, that entry would wake the group's waits.
+    if (!time_ms || (!has_operation(r, {channel_operation::close}) && !note_removals())) {
       declined.push_back(std::move(r));
       continue;
     }
