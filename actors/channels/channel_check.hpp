@@ -34,7 +34,7 @@ struct broken_channel {
   std::string sender{};
   std::string receiver{};
   fault what = fault::never_sent;
-  /// An encoded channel command that states only what is true, for repaired_group(). It mends a
+  /// An encoded channel command that states only what is true, for repaired_group(). It fixes a
   /// channel that a rollback has broken, and does nothing if the states only differ in age.
   raft::bytes repair{};
 

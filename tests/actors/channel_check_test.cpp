@@ -57,7 +57,7 @@ TEST_CASE("the rows of an earlier tenant of a name break no channel", "[channels
   CHECK(faults_of({save(a), save(next_b)}).empty());
 }
 
-TEST_CASE("a repair mends a channel after either end was rolled back", "[channels]") {
+TEST_CASE("a repair fixes a channel after either end was rolled back", "[channels]") {
   channel_rig a("a", 1);
   channel_rig b("b", 2);
   auto& lost = GENERATE(true, false) ? a : b;
