@@ -10,6 +10,9 @@
 namespace troupe::persistence {
 namespace {
 
+/// Most scans stop after a few keys, and each change that is taken out misses the CPU's cache. So
+/// a layer's portions begin small, and double.
+constexpr std::size_t portion_min = 4;
 constexpr std::size_t portion_max = 256;
 /// Opening a segment takes about as long as stepping over this many erased keys.
 constexpr std::uint64_t erasures_per_segment = 16;
@@ -33,7 +36,7 @@ layered_cursor::layered_cursor(rocksdb::DB& db, const rocksdb::Snapshot* snapsho
       gaps_(gaps, version, range),
       run_start_(is_descending_ ? range.end : range.start) {
   for (const auto& layer : newest_first) {
-    auto& added = layers_.emplace_back(portion{layer, {}});
+    auto& added = layers_.emplace_back(portion{layer, portion_min, {}});
     if (!layer.is_committed) fill(added, run_start_);
   }
   open_segment(run_start_);
@@ -51,8 +54,8 @@ bool layered_cursor::comes_before(std::string_view key, std::string_view other) 
 void layered_cursor::fill(portion& p, std::string_view edge) const {
   const auto& [log, seen, is_committed] = p.layer;
   const auto& within = is_committed ? segment_ : range_;
-  p.changes = is_descending_ ? log->reverse_range(within.start, edge, seen, portion_max)
-                             : log->range(edge, within.end, seen, portion_max);
+  p.changes = is_descending_ ? log->reverse_range(within.start, edge, seen, p.count_max)
+                             : log->range(edge, within.end, seen, p.count_max);
   p.at = 0;
 }
 
@@ -147,7 +150,9 @@ void layered_cursor::pass(std::string_view key) {
   for (auto& l : layers_) {
     const auto* c = l.now();
     if (c == nullptr || c->key() != key) continue;
-    if (++l.at == l.changes.size() && l.at == portion_max) fill(l, edge_after(key));
+    if (++l.at < l.count_max) continue;  // a portion that is not full is the last
+    l.count_max = std::min(2 * l.count_max, portion_max);
+    fill(l, edge_after(key));
   }
   if (below_->Valid() && below_->key().ToStringView() == key) step_below();
 }

@@ -56,6 +56,7 @@ class layered_cursor {
   /// Changes of one layer, taken out in portions.
   struct portion {
     change_layer layer;
+    std::size_t count_max;  ///< with which `changes` was filled
     std::vector<change> changes;
     std::size_t at = 0;
 
