@@ -16,13 +16,22 @@ constexpr std::size_t base64_bytes_max = 1U << 30U;
 }  // namespace
 
 std::string to_base64(std::string_view bytes) {
-  if (bytes.size() > base64_bytes_max) broken_invariant("more than 1 GiB to encode as Base64");
-  std::string text((bytes.size() + 2) / 3 * 4, '\0');
-  // OpenSSL also writes the string's terminating NUL.
-  EVP_EncodeBlock(reinterpret_cast<unsigned char*>(text.data()),
-                  reinterpret_cast<const unsigned char*>(bytes.data()),
-                  static_cast<int>(bytes.size()));
+  std::string text;
+  append_base64(text, bytes);
   return text;
+}
+
+void append_base64(std::string& out, std::string_view bytes) {
+  if (bytes.size() > base64_bytes_max) broken_invariant("more than 1 GiB to encode as Base64");
+  const auto start = out.size();
+  const auto end = start + (bytes.size() + 2) / 3 * 4;
+  out.resize_and_overwrite(end, [&](char* text, std::size_t /*size*/) {
+    // OpenSSL also writes the string's terminating NUL.
+    EVP_EncodeBlock(reinterpret_cast<unsigned char*>(text + start),
+                    reinterpret_cast<const unsigned char*>(bytes.data()),
+                    static_cast<int>(bytes.size()));
+    return end;
+  });
 }
 
 std::optional<std::string> from_base64(std::string_view text) {

@@ -1,9 +1,9 @@
 // docs/reference/http.md: a REST face of processors::key_value.
 #include <algorithm>
-#include <nlohmann/json.hpp>
 #include <optional>
 #include <vector>
 
+#include "codec/base64.hpp"
 #include "http/kv/store_requests.hpp"
 #include "http/query_string.hpp"
 #include "http/routes.hpp"
@@ -16,7 +16,6 @@ namespace troupe::http {
 namespace {
 
 namespace kv = processors::kv;
-using json = nlohmann::ordered_json;
 
 std::string etag_of(raft::log_index version) {
   return '"' + to_string(version) + '"';
@@ -289,18 +288,29 @@ void read(const exchange_ptr& call, cluster_view& view, const std::string& key) 
                  page_or_error page) { call->respond(found(std::move(page), when)); });
 }
 
+/// Not by way of a JSON value, whose printer would examine each character of a large value. Neither
+/// percent-encoding nor Base64 has any that needs an escape.
 response page(const page_or_error& r) {
   if (!r) return unreadable(r.error().message);
-  json items = json::array();
+  constexpr std::size_t framing_bytes_max = 96;  // of an item, and of the page
+  auto bytes = framing_bytes_max + 3 * (r->next ? r->next->size() : 0);
   for (const auto& i : r->entries) {
-    items.push_back({{"key", percent_encode(i.key)},
-                     {"version", i.version.value()},
-                     {"value", base64_encode(i.value)}});
-    if (i.expires_ms != 0) items.back()["expires_ms"] = i.expires_ms;
+    bytes += framing_bytes_max + 3 * i.key.size() + i.value.size() / 3 * 4;
   }
-  json body{{"items", std::move(items)}};
-  body["next"] = r->next ? json(percent_encode(*r->next)) : json(nullptr);
-  return json_answer(body);
+  std::string body = R"({"items":[)";
+  body.reserve(bytes);
+  for (const auto& i : r->entries) {
+    if (body.back() != '[') body += ',';
+    body.append(R"({"key":")").append(percent_encode(i.key));
+    body.append(R"(","version":)").append(to_string(i.version)).append(R"(,"value":")");
+    codec::append_base64(body, i.value);
+    body += '"';
+    if (i.expires_ms != 0) body.append(R"(,"expires_ms":)").append(std::to_string(i.expires_ms));
+    body += '}';
+  }
+  body.append(R"(],"next":)").append(r->next ? '"' + percent_encode(*r->next) + '"' : "null");
+  body += '}';
+  return {200, std::move(body), std::string(json_type), {}};
 }
 
 void list(const exchange_ptr& call, cluster_view& view, const guard& door) {

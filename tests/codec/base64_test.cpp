@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <catch2/catch.hpp>
 #include <string>
+#include <utility>
 
 namespace base64_test {
 
@@ -21,6 +22,17 @@ TEST_CASE("Base64 gives back bytes of every value and length, with or without pa
   }
   CHECK(to_base64("\0"s) == "AA==");
   CHECK(to_base64("\xfb\xff") == "+/8=");
+}
+
+TEST_CASE("Base64 is appended to a text of any length without changing it") {
+  for (std::string before; before.size() <= 40; before += '"') {
+    for (const auto& [bytes, digits] : {std::pair("", ""), std::pair("f", "Zg=="),
+                                        std::pair("fo", "Zm8="), std::pair("foo", "Zm9v")}) {
+      auto text = before;
+      append_base64(text, bytes);
+      CHECK(text == before + digits);
+    }
+  }
 }
 
 TEST_CASE("Base64 ignores the unused bits of its last digit") {

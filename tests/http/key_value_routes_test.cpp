@@ -195,6 +195,20 @@ TEST_CASE("a listing is paged by the next that the last page gave") {
   }
 }
 
+TEST_CASE("a listing is valid JSON whichever bytes its keys and values have") {
+  running_server s;
+  auto c = s.connect();
+  c.send("PUT", "/kv/v1/a%22%5C%FF", "\"\\\xff");
+  c.send("PUT", "/kv/v1/b%5B", "");
+  c.send("PUT", "/kv/v1/c%22", std::string(30'000, '\xff'));
+  const auto first = c.get("/kv/v1?limit=2");
+  CHECK(first.header("Content-Type") == "application/json");
+  CHECK(first.body == R"({"items":[{"key":"a%22%5C%FF","version":1,"value":"Ilz/"},)"
+                      R"({"key":"b%5B","version":2,"value":""}],"next":"c%22"})");
+  CHECK(c.get("/kv/v1?from=c").body == R"({"items":[{"key":"c%22","version":3,"value":")" +
+                                           std::string(40'000, '/') + R"("}],"next":null})");
+}
+
 TEST_CASE("reads are linearizable unless asked to be local") {
   running_server s;
   auto c = s.connect();

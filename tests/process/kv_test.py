@@ -51,6 +51,8 @@ class KeyValue(unittest.TestCase):
             self.assertEqual((lost.status, lost.version()), (412, taken["version"]))
             self.assertEqual(send(node, "GET", "/kv/v1/app/lock").headers["Troupe-Expires-Ms"],
                              str(taken["expires_ms"]))
+            self.assertEqual(send(node, "GET", "/kv/v1?prefix=app%2Flock").json()["items"],
+                             [{"key": "app%2Flock", "value": "bWU=", **taken}])
 
             body = json.dumps({
                 "if": [{"key": "app/lock", "version": taken["version"]}],
