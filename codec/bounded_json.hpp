@@ -18,6 +18,18 @@ struct bounded_json {
   bool is_too_deep = false;
 };
 
+/// The position of the quote that closes the string whose opening quote is at `start`, or the size
+/// of the text if there is none. Checks no other syntax.
+inline std::size_t json_string_end(std::string_view text, std::size_t start) {
+  for (auto at = text.find('"', start + 1); at != std::string_view::npos;
+       at = text.find('"', at + 1)) {
+    // Each pair is one escaped backslash. The opening quote stops this search at the latest.
+    const auto backslashes = at - 1 - text.find_last_not_of('\\', at - 1);
+    if (backslashes % 2 == 0) return at;
+  }
+  return text.size();
+}
+
 /// Whether a value lies inside more than `depth_max` arrays and objects. Checks no other syntax.
 inline bool json_nests_deeper(std::string_view text, int depth_max) {
   int depth = 0;
@@ -30,9 +42,7 @@ inline bool json_nests_deeper(std::string_view text, int depth_max) {
     } else if (c == '[' || c == '{') {
       ++depth;
     } else if (c == '"') {
-      for (++at; at < text.size() && text[at] != '"'; ++at) {
-        if (text[at] == '\\') ++at;
-      }
+      at = json_string_end(text, at);
     }
   }
   return false;

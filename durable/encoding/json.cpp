@@ -83,9 +83,7 @@ bool is_text_of_double(std::string_view integer) {
 bool has_rounded_integer(std::string_view text) {
   for (std::size_t at = 0; at < text.size(); ++at) {
     if (text[at] == '"') {
-      for (++at; at < text.size() && text[at] != '"'; ++at) {
-        if (text[at] == '\\') ++at;
-      }
+      at = json_string_end(text, at);
     } else if (text[at] == '-' || (text[at] >= '0' && text[at] <= '9')) {
       const auto number = text.substr(at, text.find_first_not_of("0123456789+-.eE", at) - at);
       const bool is_long_integer =

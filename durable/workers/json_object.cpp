@@ -19,10 +19,7 @@ std::size_t values_in(std::string_view text) {
   for (std::size_t at = 0; at < text.size(); ++at) {
     const char c = text[at];
     if (c == ',' || c == '[' || c == '{') ++count;
-    if (c != '"') continue;
-    for (++at; at < text.size() && text[at] != '"'; ++at) {
-      if (text[at] == '\\') ++at;
-    }
+    if (c == '"') at = json_string_end(text, at);
   }
   return count;
 }

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "codec/bounded_json.hpp"
 #include "http/actors/app_request.hpp"
 #include "http/actors/call_lane.hpp"
 
@@ -72,7 +73,7 @@ class line_scanner {
       if (depth == 0 && (closes || c == ',' || c == ':' || is_blank(c))) {
         return line_.substr(start, at_ - start);
       }
-      if (c == '"' && !skip_string()) break;
+      if (c == '"') at_ = json_string_end(line_, at_);
       if (c == '{' || c == '[') ++depth;
       if (closes) --depth;
     }
@@ -85,13 +86,6 @@ class line_scanner {
 
   void skip_blanks() {
     while (at_ < line_.size() && is_blank(line_[at_])) ++at_;
-  }
-
-  /// From the opening quote to the closing one.
-  bool skip_string() {
-    ++at_;
-    while (at_ < line_.size() && line_[at_] != '"') at_ += line_[at_] == '\\' ? 2U : 1U;
-    return at_ < line_.size();
   }
 
   std::string_view line_;
