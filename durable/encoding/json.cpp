@@ -322,7 +322,7 @@ class json_exporter {
       case type_kind::text:
         return type.unit == json_unit ? json_in(in.text(at)) : scalar(in.text(at));
       case type_kind::bytes:
-        return scalar(codec::to_base64(in.binary(at)));
+        return base64_of(in.binary(at));
       case type_kind::optional:
         return in.take_nil() ? scalar(nullptr) : text_of(type.element.front(), in, at);
       case type_kind::list:
@@ -438,6 +438,16 @@ class json_exporter {
       text.append(scalar(name)).append(":").append(value);
     }
     text += '}';
+    return text;
+  }
+
+  std::string base64_of(std::string_view bytes) {
+    const auto size = (bytes.size() + 2) / 3 * 4 + 2;
+    spend(size);
+    std::string text = "\"";
+    text.reserve(size);
+    codec::append_base64(text, bytes);
+    text += '"';
     return text;
   }
 

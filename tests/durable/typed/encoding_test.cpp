@@ -176,6 +176,16 @@ TEST_CASE("JSON output stops at its limit, also if only defaults make it long") 
   CHECK(has(value_to_json(wide, pages, default_pages), error_code::too_large, "8388608"));
 }
 
+TEST_CASE("bytes as JSON count with their padding and quotes towards the limit") {
+  const schema none;
+  const schema_type type{type_kind::bytes};
+  for (const std::string text : {R"("")", R"("/w==")", R"("+/8=")", R"("Ilz/")"}) {
+    const auto bytes = value_from_json(none, type, text).value();
+    CHECK(value_to_json(none, type, bytes, text.size()).value() == text);
+    CHECK(has(value_to_json(none, type, bytes, text.size() - 1), error_code::too_large, "limit"));
+  }
+}
+
 TEST_CASE("a string that is not UTF-8 and a NaN still give valid JSON") {
   const schema none;
   CHECK(*value_to_json(none, {type_kind::text}, encode_value(std::string("a\xff"))) ==
