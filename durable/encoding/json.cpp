@@ -320,7 +320,7 @@ class json_exporter {
       case type_kind::real:
         return real_of(type.bits == 0 ? in.real(at) : shortest_double(at.to_float(in.real(at))));
       case type_kind::text:
-        return type.unit == json_unit ? json_in(in.text(at)) : scalar(in.text(at));
+        return type.unit == json_unit ? json_in(in.text(at)) : string_of(in.text(at));
       case type_kind::bytes:
         return base64_of(in.binary(at));
       case type_kind::optional:
@@ -371,7 +371,7 @@ class json_exporter {
   /// A native client can send any text, which then counts as a string.
   std::string json_in(std::string_view text) {
     const auto parsed = read_json<nlohmann::json, value_depth_max>(text).value;
-    return parsed.is_discarded() ? scalar(text) : scalar(parsed);
+    return parsed.is_discarded() ? string_of(text) : scalar(parsed);
   }
 
   nlohmann::json integer_of(const schema_type& type, value_reader& in, const value_path& at,
@@ -435,9 +435,17 @@ class json_exporter {
     std::string text = "{";
     for (const auto& [name, value] : members) {
       separate(text);
-      text.append(scalar(name)).append(":").append(value);
+      text.append(string_of(name)).append(":").append(value);
     }
     text += '}';
+    return text;
+  }
+
+  std::string string_of(std::string_view value) {
+    std::string text;
+    text.reserve(value.size() + 2);
+    append_text(text, value);
+    spend(text.size());
     return text;
   }
 
@@ -518,6 +526,15 @@ raft::expected<std::string, error> export_json(const schema& active, const schem
 }
 
 }  // namespace
+
+void append_text(std::string& out, std::string_view text) {
+  const auto is_plain = [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; };
+  if (std::ranges::all_of(text, is_plain)) {
+    out.append(1, '"').append(text).append(1, '"');
+  } else {
+    out += nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  }
+}
 
 raft::expected<std::string, error> value_from_json(const schema& active, const schema_type& type,
                                                    std::string_view text, fidelity detail) {

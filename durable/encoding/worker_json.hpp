@@ -11,6 +11,9 @@
 
 namespace troupe::durable {
 
+/// Appends a JSON string. Invalid UTF-8 becomes U+FFFD.
+void append_text(std::string& out, std::string_view text);
+
 /// Like value_from_json(). The caller has limited the nesting of `value`.
 raft::expected<std::string, error> value_from_worker(const schema& active, const schema_type& type,
                                                      const nlohmann::json& value,

@@ -2,7 +2,6 @@
 // Independent of what the members mean.
 #pragma once
 
-#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -11,15 +10,6 @@
 #include "durable/workers/json_object.hpp"
 
 namespace troupe::durable {
-
-inline void append_text(std::string& out, std::string_view text) {
-  const auto is_plain = [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; };
-  if (std::ranges::all_of(text, is_plain)) {
-    out.append(1, '"').append(text).append(1, '"');
-  } else {
-    out += nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-  }
-}
 
 /// Appends the members of one object, after its first.
 class member_writer {

@@ -1,4 +1,5 @@
 #include <cmath>
+#include <nlohmann/json.hpp>
 #include <random>
 
 #include "durable/encoding/json.hpp"
@@ -183,6 +184,19 @@ TEST_CASE("bytes as JSON count with their padding and quotes towards the limit")
     const auto bytes = value_from_json(none, type, text).value();
     CHECK(value_to_json(none, type, bytes, text.size()).value() == text);
     CHECK(has(value_to_json(none, type, bytes, text.size() - 1), error_code::too_large, "limit"));
+  }
+}
+
+TEST_CASE("a string as JSON has each byte as the JSON library writes it") {
+  const schema none;
+  for (int byte = 0; byte < 256; ++byte) {
+    const std::string text{'a', static_cast<char>(byte), 'z'};
+    const auto expected =
+        nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+    const auto bytes = encode_value(text);
+    CAPTURE(byte);
+    CHECK(value_to_json(none, {type_kind::text}, bytes, expected.size()).value() == expected);
+    CHECK_FALSE(value_to_json(none, {type_kind::text}, bytes, expected.size() - 1));
   }
 }
 
