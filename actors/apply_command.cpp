@@ -18,7 +18,6 @@
 #include "codec/session_errors.hpp"
 #include "codec/time_stamp.hpp"
 #include "persistence/apply_records.hpp"
-#include "persistence/group_agreement.hpp"
 #include "persistence/memory_share.hpp"
 #include "persistence/memory_wait.hpp"
 #include "persistence/sessions.hpp"
@@ -192,7 +191,7 @@ reply decide(const command& c, bool in_session, command_run& run) {
   const auto sent = codec::decode_session(c.data);
   if (!sent) return reply::refused(sent.error().what);
   // The rule counts from the entry on that brought the level: replicas change to it together.
-  const auto level = persistence::agreement_of(write.own()).level;
+  const auto level = codec::applied_level();
   const bool is_measured = codec::supports(level, codec::feature::measured_session_time);
   persistence::sessions known(
       write.own(), {},

@@ -15,7 +15,9 @@ constexpr std::size_t stamp_offset = 1 + 3 * sizeof(std::uint64_t);
 }  // namespace
 
 std::string encode_session(const session_header& h, std::string_view command) {
-  std::string out(sequence_bytes, session_version);
+  std::string out;
+  out.reserve(sequence_bytes + command.size());
+  out.assign(sequence_bytes, session_version);
   const std::array<std::uint64_t, numbers> all{h.client, h.sequence, h.acked, h.stamp_ms, h.ttl_ms};
   for (std::size_t i = 0; i < numbers; ++i) {
     store_big_endian(all[i], out.data() + 1 + i * sizeof(std::uint64_t));
@@ -38,8 +40,7 @@ raft::expected<session_command, decode_error> decode_session(const raft::bytes& 
   };
   session_command c;
   c.header = {number(0), number(1), number(2), number(3), number(4)};
-  c.command =
-      raft::bytes(std::make_shared<const raft::bytes>(data), data.view().substr(sequence_bytes));
+  c.command = data.part(data.view().substr(sequence_bytes));
   const bool registers = c.header.client == 0;
   if (!registers && (c.header.sequence == 0 || c.header.acked > c.header.sequence)) {
     return raft::unexpected(

@@ -12,7 +12,6 @@
 #include "actors/apply_hold.hpp"
 #include "codec/session_codec.hpp"
 #include "codec/session_errors.hpp"
-#include "persistence/group_agreement.hpp"
 #include "persistence/memory_state.hpp"
 
 namespace apply_command_test {
@@ -27,6 +26,7 @@ struct replica {
   persistence::memory_state data;
   std::unique_ptr<persistence::state_write> write = data.begin();
   std::uint64_t last = 0;
+  codec::group_level level = codec::newest_group_level;
 
   /// Writes a key, then calls `then`.
   reply apply(const std::function<void()>& then) {
@@ -43,7 +43,7 @@ struct replica {
   std::string apply_in_session(const codec::session_header& header) {
     const raft::bytes data(codec::encode_session(header, ""));
     const auto r = actors::apply_command(
-        {{raft::log_index{++last}, raft::term{1}, data}, raft::entry_type::session}, *write,
+        {{raft::log_index{++last}, raft::term{1}, data}, raft::entry_type::session, level}, *write,
         [](const command&, persistence::state_batch&) { return reply::ok(); });
     return r.success ? "applied" : std::string(name_of(r.code)) + ": " + r.error;
   }
@@ -108,7 +108,7 @@ TEST_CASE("a session command needs its predecessor only from level 5, and only i
   const auto level = GENERATE(codec::group_level::level_4, codec::group_level::level_5);
   const auto ttl = GENERATE(0U, 1U);
   replica r;
-  persistence::agree(r.write->own(), {level, 1});
+  r.level = level;
   REQUIRE(r.apply_in_session({}) == "applied");
   const bool is_ordered = level == codec::group_level::level_5 && ttl == 1;
   CHECK(r.apply_in_session({.client = 1, .sequence = 2, .acked = 1, .ttl_ms = ttl}) ==
@@ -123,13 +123,13 @@ TEST_CASE("a session stores a rejection's code and reason only from level 8") {
   const auto level = GENERATE(codec::group_level::level_7, codec::group_level::level_8);
   const bool is_exact = level == codec::group_level::level_8;
   replica r;
-  persistence::agree(r.write->own(), {level, 1});
+  r.level = level;
   REQUIRE(r.apply_in_session({}) == "applied");
   const raft::bytes data(codec::encode_session({.client = 1, .sequence = 1, .acked = 1}, ""));
   const auto send = [&] {
     return actors::apply_command(
-        {{raft::log_index{++r.last}, raft::term{1}, data}, raft::entry_type::session}, *r.write,
-        [](const command&, persistence::state_batch&) {
+        {{raft::log_index{++r.last}, raft::term{1}, data}, raft::entry_type::session, level},
+        *r.write, [](const command&, persistence::state_batch&) {
           auto rejection = reply::refused("quota");
           rejection.code = error_code::overloaded;
           rejection.reason = error_reason::rejected;
@@ -151,7 +151,6 @@ TEST_CASE("a session stores a rejection's code and reason only from level 8") {
 
 TEST_CASE("a rejection whose text looks like a stored code reaches the client as it was") {
   replica r;
-  persistence::agree(r.write->own(), {codec::newest_group_level, 1});
   REQUIRE(r.apply_in_session({}) == "applied");
   const std::string text = "session: stored code 1: is taken";
   const raft::bytes data(codec::encode_session({.client = 1, .sequence = 1, .acked = 1}, ""));
