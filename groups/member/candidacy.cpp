@@ -30,12 +30,25 @@ void candidacy::stand_soon(const raft::configuration& peers, clock::time_point n
   campaign_at(now + heartbeat + turn + rank * timeout / 2 + yields);
 }
 
+raft::node_id candidacy::preferred(const raft::configuration& peers) const {
+  return std::ranges::min(peers.voters, {},
+                          [&](raft::node_id id) { return leading_rank(group_, peers, id); });
+}
+
+/// No leader can exist, so there is no heartbeat to wait for. Only one voter of a group campaigns
+/// early, and only once for each voter, so groups that start together cannot split their votes.
+void candidacy::new_voter_loaded(const raft::configuration& peers) {
+  has_new_voter_ =
+      preferred(peers) == facts_->self && facts_->election_priority == priority_of_leaders;
+}
+
 bool candidacy::is_due(bool has_leader, clock::time_point now) {
+  const bool has_new_voter = std::exchange(has_new_voter_, false);
   if (has_leader) {
     next_ = clock::time_point::max();
     campaigns_ = 0;
   }
-  if (now < next_) return false;
+  if (now < next_) return has_new_voter && !has_leader;
   next_ = clock::time_point::max();
   // A voter that did not yet know that the leader is gone has not replied. Ask again, well before
   // the election timeout, with backoff.

@@ -23,6 +23,11 @@ class candidacy {
 
   /// No leader is known. `gone` is the previous leader's node; none if it may still be alive.
   void stand_soon(const raft::configuration& peers, clock::time_point now, raft::node_id gone = {});
+  /// The voter that a new group tries to elect first. `peers` must have a voter.
+  [[nodiscard]] raft::node_id preferred(const raft::configuration& peers) const;
+  /// This or another voter of a new group has loaded. If this replica is the preferred one, a
+  /// campaign is due at once, in addition to those of stand_soon().
+  void new_voter_loaded(const raft::configuration& peers);
   /// Whether to campaign now. Always false once a leader is known.
   bool is_due(bool has_leader, clock::time_point now);
   /// The latest time to call is_due() again.
@@ -50,6 +55,7 @@ class candidacy {
   raft::group_id group_;
   clock::time_point next_ = clock::time_point::max();
   std::uint32_t campaigns_ = 0;  ///< since a leader was last known
+  bool has_new_voter_ = false;   ///< since the last call of is_due()
   bool makes_way_ = false;
   std::optional<clock::time_point> offered_at_;  ///< the start of the last offer of leadership
   std::uint32_t handovers_ = 0;                  ///< since then

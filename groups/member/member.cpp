@@ -82,6 +82,7 @@ void member::begin(actors::loaded_member loaded, clock::time_point now) {
   channels_.started(now);
   notice_link_events(now);
   candidacy_.stand_soon(core().peers(), now);
+  if (is_voter_of_new_shard()) announce_start();
   membership_.started();
   start_.started();
   if (const auto& entry = replica_.entry) {
@@ -126,6 +127,25 @@ void member::start_actors(std::shared_ptr<persistence::group_state> data) {
   replica_.adopt("processor", processor_);
   replica_.adopt("fsm_caller", replica_.fsm_caller);
   replica_.adopt("election_timer", timer_);
+}
+
+/// An empty replica of a shard starts only after a linearizable read of the directory, which shows
+/// whether the shard has started without it.
+bool member::is_voter_of_new_shard() const {
+  const auto& core = *replica_.core;
+  const auto& start = agreement_.start();
+  return replica_.spec.is_shard() && core.soft().term.is_none() && !start.may_have_lost_all &&
+         start.started.index.is_none() && core.peers().is_voter(replica_.facts().self) &&
+         core.status().last.is_none();
+}
+
+/// The messages that came before this replica had loaded are lost. A commit request makes the
+/// preferred voter repeat them without a timer: its pre-vote request, or its append if it leads.
+void member::announce_start() {
+  const auto self = replica_.facts().self;
+  const auto preferred = candidacy_.preferred(core().peers());
+  if (preferred == self) return candidacy_.new_voter_loaded(core().peers());
+  send_messages({raft::message{self, preferred, raft::term{}, raft::commit_request{}}});
 }
 
 /// A snapshot replaces the state under the core and the processor. Instead of resetting those, the
@@ -192,6 +212,10 @@ void member::receive(actors::peer_messages& arrived, clock::time_point now) {
     if (std::holds_alternative<raft::timeout_now>(message.body)) {
       handed_over_by_ = message.from;
       handed_over_for_ = next(message.term);
+    }
+    if (std::holds_alternative<raft::commit_request>(message.body) && message.term.is_none() &&
+        is_voter_of_new_shard()) {
+      candidacy_.new_voter_loaded(core().peers());
     }
     // Raft tolerates lost messages, so dropping one is always safe. The sender repeats it.
     if (lacks_space_for(replica_, message) || agreement_.ignores(message)) continue;

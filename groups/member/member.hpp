@@ -102,6 +102,8 @@ class member {
   [[nodiscard]] raft::core& core() { return *replica_.core; }
 
   void start_actors(std::shared_ptr<persistence::group_state> data);
+  [[nodiscard]] bool is_voter_of_new_shard() const;
+  void announce_start();
   void install(const raft::install_snapshot& snapshot);
 
   void notice_link_events(clock::time_point now);

@@ -87,6 +87,24 @@ TEST_CASE("an unanswered campaign is repeated after three and after six heartbea
   CHECK(c.next() == clock::time_point::max());
 }
 
+TEST_CASE("only a new group's preferred voter campaigns when a voter loads, and once for each") {
+  auto facts = facts_of(GENERATE(as<std::uint64_t>{}, 1, 2, 3));
+  facts.election_priority = static_cast<std::uint8_t>(GENERATE(3, 4));
+  const bool is_first =
+      groups::leading_rank(orders, three(), facts.self) == 0 && facts.election_priority == 4;
+  candidacy c(facts, orders);
+  c.stand_soon(three(), start);
+  const auto scheduled = c.next();
+  for (int voter = 0; voter < 3; ++voter) {
+    c.new_voter_loaded(three());
+    CHECK(c.is_due(false, start) == is_first);
+    CHECK_FALSE(c.is_due(false, start));
+  }
+  CHECK(c.next() == scheduled);
+  c.new_voter_loaded(three());
+  CHECK_FALSE(c.is_due(true, start));
+}
+
 TEST_CASE("a replica that knows a leader does not campaign") {
   const auto facts = facts_of(1);
   candidacy c(facts, orders);
