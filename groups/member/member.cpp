@@ -393,7 +393,10 @@ void member::publish_service() {
   const bool counts = leader == self || std::ranges::count(core().peers().voters, self) > 0;
   if (!counts || replica_.spec.is_stand_in) return replica_.entry->set_serves(service::none);
   const bool is_current = !leader.is_none() && !start_.holds_requests() && !lag_.is_behind();
+  const bool begins = is_current && replica_.entry->serves() != service::all;
   replica_.entry->set_serves(is_current ? service::all : service::local_reads);
+  // Requests may be pausing in the forwarder.
+  if (begins) send(replica_.node.forwarder, leader_changed{replica_.spec.exact_name(), leader});
 }
 
 void member::campaign_if_due(clock::time_point now) {

@@ -3,12 +3,16 @@
 #include <algorithm>
 #include <map>
 #include <optional>
+#include <set>
+#include <string_view>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "actors/alarm.hpp"
 #include "actors/deadline.hpp"
 #include "codec/feature.hpp"
+#include "codec/group_name.hpp"
 #include "groups/group_placement.hpp"
 #include "groups/requests/asked_leaders.hpp"
 #include "groups/requests/routed_request.hpp"
@@ -51,6 +55,41 @@ class forwarded_promise final : public actors::promise {
   const wait_ptr wait_;
 };
 
+/// The requests that pause, by the end of their pause and by group. Both orders are the same within
+/// a group, and equal times keep the order of arrival.
+class paused_requests {
+ public:
+  void add(clock::time_point until, routed_ptr p) {
+    const position at{until, arrivals_++};
+    const auto& added = by_time_.emplace(at, std::move(p)).first->second;
+    by_group_.emplace(added->request.group, at);
+  }
+  /// The maximum if there is no request.
+  [[nodiscard]] clock::time_point first_end() const {
+    return by_time_.empty() ? clock::time_point::max() : by_time_.begin()->first.first;
+  }
+  routed_ptr take_first() { return take(by_time_.begin()->first); }
+  std::vector<routed_ptr> take_all_of(std::string_view group) {
+    std::vector<routed_ptr> taken;
+    auto next = by_group_.lower_bound({group, position{clock::time_point::min(), 0}});
+    while (next != by_group_.end() && next->first == group) taken.push_back(take((next++)->second));
+    return taken;
+  }
+
+ private:
+  using position = std::pair<clock::time_point, std::uint64_t>;
+
+  routed_ptr take(position at) {
+    auto p = std::move(by_time_.extract(at).mapped());
+    by_group_.erase({p->request.group, at});
+    return p;
+  }
+
+  std::map<position, routed_ptr> by_time_;
+  std::set<std::pair<std::string_view, position>> by_group_;  ///< the requests own the names
+  std::uint64_t arrivals_ = 0;
+};
+
 /// Writes up to `newest` that another node than `leader` was asked for.
 struct doubt {
   std::string group;
@@ -69,7 +108,7 @@ struct forwarder_state {
   static inline const char* name = "forwarder";
   forwarder_state() = default;
   forwarder_options options;
-  std::multimap<clock::time_point, routed_ptr> waiting;
+  paused_requests waiting;
   std::unordered_map<std::string, known_group> known;  ///< only names of groups that existed
   std::map<raft::node_id, std::shared_ptr<request_places>> places;
   std::shared_ptr<asked_leaders> asked = std::make_shared<asked_leaders>();
@@ -153,7 +192,7 @@ void wait(self_pointer self, routed_ptr p, const std::string& why = {}) {
   }
   p->facts.stage = request_stage::due;
   p->facts.hops = 0;
-  self->state.waiting.emplace(again, std::move(p));
+  self->state.waiting.add(again, std::move(p));
   wake_by(self, again);
 }
 
@@ -404,18 +443,22 @@ void after_hop(self_pointer self, const hop_ended& ended) {
   take_step(self, p, {hint}, why.code == error_code::not_leader ? std::string() : why.message);
 }
 
+/// The local replica has a leader, so the group's requests need not wait for their pause to end.
+void end_pauses(self_pointer self, const std::string& exact_name) {
+  const auto paused = self->state.waiting.take_all_of(codec::split_exact_name(exact_name).name);
+  for (const auto& p : paused) attempt(self, p);
+}
+
 void wake(self_pointer self) {
   auto& state = self->state;
   state.next.rang();
   const auto now = self->clock().now();
-  while (!state.waiting.empty() && state.waiting.begin()->first <= now) {
-    attempt(self, state.waiting.extract(state.waiting.begin()).mapped());
-  }
+  while (state.waiting.first_end() <= now) attempt(self, state.waiting.take_first());
   for (auto& doubts = state.doubts; !doubts.empty() && doubts.begin()->first <= now;) {
     give_up(state, doubts.begin()->second);
     doubts.erase(doubts.begin());
   }
-  if (!state.waiting.empty()) wake_by(self, state.waiting.begin()->first);
+  wake_by(self, state.waiting.first_end());
   if (!state.doubts.empty()) wake_by(self, state.doubts.begin()->first);
 }
 
@@ -424,7 +467,10 @@ forwarder_actor::behavior_type make_forwarder(self_pointer self, forwarder_optio
   return {
       [=](const route& r) { attempt(self, r.request, r.leader); },
       [=](const hop_ended& ended) { after_hop(self, ended); },
-      [=](const leader_changed& news) { follow(self, news); },
+      [=](const leader_changed& news) {
+        follow(self, news);
+        end_pauses(self, news.group);
+      },
       [=](actors::woken) { wake(self); },
   };
 }

@@ -5,7 +5,8 @@
 // of what requests mean.
 //
 //   accepts  route            a routed_request; also from itself, after reading the directory
-//            leader_changed   from local members
+//            leader_changed   from local members, also when one begins to serve; ends the pauses
+//                             of the group's requests
 //            hop_ended        from peer links, unless the expected node has completed the request
 //            woken            from the ticker
 //   sends    forward_request to peer links; offers requests to the local replica after a pause

@@ -292,6 +292,36 @@ TEST_CASE("without a leader a proposal waits, and is given up when its time woul
   CHECK(r.t.timers() == 0);
 }
 
+TEST_CASE("a group's paused requests are repeated once and in order as soon as it has a leader") {
+  forwarder_rig r;
+  for (const auto* text : {"a", "b", "c"}) r.propose(text, 0);
+  for (const auto* other : {"f", "h"}) {
+    actors::send(*r.forwarder, groups::leader_changed{other, raft::node_id{1}, false});
+  }
+  r.t.run();
+  CHECK(r.local->proposals.empty());
+  r.leads(1);
+  std::string offered;
+  for (const auto& p : r.local->proposals) offered += p.command.view();
+  CHECK(offered == "abc");
+  r.t.pass(100ms);
+  CHECK(r.local->proposals.size() == 3);
+  CHECK(r.t.timers() == 0);
+}
+
+TEST_CASE("a request that pauses before a new group's replica exists goes there once it serves") {
+  shard_rig r;
+  r.backend->query("app:0", raft::bytes("q"), {1s}, r.hear());
+  CHECK(r.respond(error_code::no_leader) == "2");
+  const auto entry = r.add_replica("app:0", "app", true);
+  actors::send(*r.node.router->get(),
+               groups::leader_changed{entry->exact_name(), raft::node_id{2}, false});
+  r.t.run();
+  REQUIRE(r.local->queries.size() == 1);
+  std::exchange(r.local->queries, {}).front().done->answer(response{});
+  CHECK(*r.heard == answers{"ok"});
+}
+
 TEST_CASE("a node never forwards to itself, nor to a node that it has no link to") {
   const auto leader = GENERATE(as<std::uint64_t>{}, 1, 4);
   forwarder_rig r;

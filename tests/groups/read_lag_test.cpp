@@ -73,6 +73,19 @@ TEST_CASE("a shard's replica that is far behind gives up its queries until it ha
   CHECK(g.entry->serves() == groups::group_entry::service::all);
 }
 
+TEST_CASE("a replica notifies the forwarder each time that it begins to serve") {
+  follower g(true);
+  const auto& notices = g.forwarder->leaders;
+  REQUIRE(notices.size() == 1);
+  CHECK(notices[0].leader == raft::node_id{2});
+  actors::send(*g.member, groups::query_request{raft::bytes("q"), consistency::linearizable,
+                                                g.t.now() + 5s, g.promise("q")});
+  g.fall_behind();
+  CHECK(notices.size() == 1);
+  g.append(2);
+  CHECK(notices.size() == 2);
+}
+
 TEST_CASE("a node is not ready while it receives a snapshot of a group that is on every node") {
   follower g(false);
   g.entry->note_snapshot_part();
