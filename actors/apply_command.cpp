@@ -68,6 +68,16 @@ class command_run final : persistence::message_sink {
     return r;
   }
 
+  /// Returns `use(sessions)`.
+  template <class Use>
+  reply with_sessions(persistence::time_rule rule, const Use& use) {
+    if (monitored_ != nullptr) return use(monitored_->sessions(rule));
+    persistence::sessions unmonitored(write.own(), {}, rule);
+    auto r = use(unmonitored);
+    unmonitored.flush();
+    return r;
+  }
+
   persistence::state_write& write;
 
  private:
@@ -185,17 +195,10 @@ session_answer to_answer(const command& c, const reply& r, codec::group_level le
   return a;
 }
 
-reply decide(const command& c, bool in_session, command_run& run) {
-  if (!in_session) return run.apply(c);
-  auto& write = run.write;
-  const auto sent = codec::decode_session(c.data);
+reply decide_in_session(const command& c, persistence::sessions& known, command_run& run) {
+  auto sent = codec::decode_session(c.data);
   if (!sent) return reply::refused(sent.error().what);
-  // The rule counts from the entry on that brought the level: replicas change to it together.
   const auto level = codec::applied_level();
-  const bool is_measured = codec::supports(level, codec::feature::measured_session_time);
-  persistence::sessions known(
-      write.own(), {},
-      is_measured ? persistence::time_rule::measured : persistence::time_rule::greatest_stamp);
   if (sent->header.client == 0) {
     const auto offset = codec::supports(level, codec::feature::kinds) ? sent->header.sequence : 0;
     return to_reply(known.open(sent->header, c.index + offset, c.term));
@@ -207,7 +210,7 @@ reply decide(const command& c, bool in_session, command_run& run) {
   const auto decided = known.begin(header, c.term);
   if (const auto* answered = std::get_if<session_answer>(&decided)) return to_reply(*answered);
   auto unwrapped = c;
-  unwrapped.data = sent->command;
+  unwrapped.data = std::move(sent->command);
   auto r = run.apply(unwrapped);
   known.remember(header, to_answer(c, r, level));
   // The client cannot tell a first reply from a repeated one, so it needs the same escape.
@@ -215,6 +218,16 @@ reply decide(const command& c, bool in_session, command_run& run) {
     r.error = codec::stored_rejection_message(r.code, r.reason, r.error);
   }
   return r;
+}
+
+reply decide(const command& c, bool in_session, command_run& run) {
+  if (!in_session) return run.apply(c);
+  // The rule counts from the entry on that brought the level: replicas change to it together.
+  const auto rule = codec::supports(codec::applied_level(), codec::feature::measured_session_time)
+                        ? persistence::time_rule::measured
+                        : persistence::time_rule::greatest_stamp;
+  return run.with_sessions(
+      rule, [&](persistence::sessions& known) { return decide_in_session(c, known, run); });
 }
 
 /// The time also advances with a command that is rejected. A stamp of 0 has no time.

@@ -41,14 +41,17 @@ std::string key_of(std::string_view kind, std::uint64_t first, std::uint64_t sec
 std::string encode_answer(const session_answer& a) {
   const bool has_code = a.how == session_answer::outcome::refused &&
                         (a.code != error_code::refused || a.reason != error_reason::unspecified);
-  std::string out(1, has_code ? refused_with_code : static_cast<char>(a.how));
+  std::string out;
+  out.reserve(3 * field_bytes + a.text.size());
+  out.push_back(has_code ? refused_with_code : static_cast<char>(a.how));
   append_big_endian(out, a.index.value());
   append_big_endian(out, a.term.value());
   if (has_code) {
     append_big_endian(out, static_cast<std::uint16_t>(a.code));
     out.push_back(static_cast<char>(a.reason));
   }
-  return out + a.text;
+  out += a.text;
+  return out;
 }
 
 session_answer decode_answer(std::string_view record) {
@@ -86,7 +89,10 @@ std::uint64_t sessions::record::expires_ms() const {
 
 // ---- records -----------------------------------------------------------------------------------
 
-sessions::table sessions::read_table() const {
+sessions::table sessions::read_table() {
+  if (table_) {
+    return *table_;
+  }
   table t;
   const auto stored = records_.get(table_key);
   const auto numbers = stored ? stored->size() / field_bytes : 0;
@@ -99,10 +105,15 @@ sessions::table sessions::read_table() const {
     t.clock.term = raft::term{read_big_endian<std::uint64_t>(*stored, 3 * field_bytes)};
     t.clock.stamp_ms = read_big_endian<std::uint64_t>(*stored, 4 * field_bytes);
   }
-  return t;
+  return table_.emplace(t);
 }
 
 void sessions::put(const table& t) {
+  table_ = t;
+  has_table_changed_ = true;
+}
+
+void sessions::store(const table& t) {
   std::string stored;
   for (const auto n : {t.clock.now_ms, t.count, t.due_ms}) {
     append_big_endian(stored, n);
@@ -114,10 +125,13 @@ void sessions::put(const table& t) {
   records_.put(table_key, stored);
 }
 
-std::optional<sessions::record> sessions::find(std::uint64_t client) const {
+sessions::record* sessions::find(std::uint64_t client) {
+  if (const auto known = used_.find(client); known != used_.end()) {
+    return &known->second;
+  }
   const auto stored = records_.get(key_of("ss", client));
   if (!stored || stored->size() < 4 * field_bytes || stored->size() % field_bytes != 0) {
-    return std::nullopt;
+    return nullptr;
   }
   const auto number = [&](std::size_t i) {
     return read_big_endian<std::uint64_t>(*stored, i * field_bytes);
@@ -126,10 +140,10 @@ std::optional<sessions::record> sessions::find(std::uint64_t client) const {
   for (std::size_t i = 4; i < stored->size() / field_bytes; ++i) {
     r.sequences.push_back(number(i));
   }
-  return r;
+  return &used_.emplace(client, std::move(r)).first->second;
 }
 
-void sessions::put(std::uint64_t client, const record& r) {
+void sessions::store(std::uint64_t client, const record& r) {
   std::string stored;
   for (const auto n : {r.ttl_ms, r.used_ms, r.due_ms, r.acked}) {
     append_big_endian(stored, n);
@@ -138,6 +152,18 @@ void sessions::put(std::uint64_t client, const record& r) {
     append_big_endian(stored, sequence);
   }
   records_.put(key_of("ss", client), stored);
+}
+
+void sessions::flush() {
+  if (table_ && has_table_changed_) {
+    store(*table_);
+  }
+  for (const auto& [client, r] : used_) {
+    store(client, r);
+  }
+  table_.reset();
+  has_table_changed_ = false;
+  used_.clear();
 }
 
 // ---- forgetting --------------------------------------------------------------------------------
@@ -159,6 +185,7 @@ void sessions::forget_session(std::uint64_t client, const record& r, table& t) {
   }
   records_.erase(key_of("se", r.due_ms, client));
   records_.erase(key_of("ss", client));
+  used_.erase(client);
   --t.count;
 }
 
@@ -183,15 +210,14 @@ void sessions::expire(table& t) {
     return true;
   });
   for (const auto& p : due) {
-    auto r = find(p.client);
+    auto* const r = find(p.client);
     records_.erase(key_of("se", p.due_ms, p.client));
-    if (r && r->expires_ms() < t.clock.now_ms) {
+    if (r != nullptr && r->expires_ms() < t.clock.now_ms) {
       forget_session(p.client, *r, t);
-    } else if (r) {
+    } else if (r != nullptr) {
       // It was used since.
       r->due_ms = r->expires_ms();
       records_.put(key_of("se", r->due_ms, p.client), {});
-      put(p.client, *r);
       next_ms = std::min(next_ms, r->due_ms);
     }
   }
@@ -214,7 +240,7 @@ session_answer sessions::open(const codec::session_header& h, raft::log_index in
   fresh.used_ms = t.clock.now_ms;
   fresh.due_ms = fresh.expires_ms();
   fresh.acked = 1;
-  put(index.value(), fresh);
+  used_.insert_or_assign(index.value(), fresh);
   records_.put(key_of("se", fresh.due_ms, index.value()), {});
   ++t.count;
   t.due_ms = std::min(t.due_ms, fresh.due_ms);
@@ -236,23 +262,17 @@ session_decision sessions::begin(const codec::session_header& h, raft::term term
 session_decision sessions::decide(const codec::session_header& h, table& t) {
   using outcome = session_answer::outcome;
   // This session first: using it in time keeps it, however many others expire.
-  auto r = find(h.client);
-  if (r && r->expires_ms() < t.clock.now_ms) {
+  auto* r = find(h.client);
+  if (r != nullptr && r->expires_ms() < t.clock.now_ms) {
     forget_session(h.client, *r, t);
-    r.reset();
+    r = nullptr;
   }
-  if (r) {
+  if (r != nullptr) {
     r->used_ms = t.clock.now_ms;
     forget_answers(h.client, *r, h.acked);
   }
-  if (t.due_ms < t.clock.now_ms) {
-    if (r) {
-      put(h.client, *r);  // it must not be taken for an idle one
-    }
-    expire(t);
-    r = r ? find(h.client) : r;
-  }
-  if (!r) {
+  expire(t);
+  if (r == nullptr) {
     return session_answer{outcome::expired,
                           codec::unknown_session_message(h.client),
                           {},
@@ -266,7 +286,6 @@ session_decision sessions::decide(const codec::session_header& h, table& t) {
   if (h.ttl_ms == codec::session_in_order && !is_stored && h.sequence > r->acked &&
       std::find(r->sequences.rbegin(), r->sequences.rend(), h.sequence - 1) ==
           r->sequences.rend()) {
-    put(h.client, *r);
     return session_answer{outcome::limited,
                           std::string(codec::session_out_of_order),
                           {},
@@ -275,10 +294,9 @@ session_decision sessions::decide(const codec::session_header& h, table& t) {
                           error_reason::out_of_order};
   }
   if (!is_stored && h.sequence >= r->acked && r->sequences.size() < limits_.unacknowledged_max) {
-    applying_ = std::pair(h.client, *std::move(r));
+    applying_ = h.client;
     return apply_command{};
   }
-  put(h.client, *r);
   if (is_stored) {
     return decode_answer(records_.get(key_of("sa", h.client, h.sequence)).value_or(""));
   }
@@ -292,26 +310,23 @@ session_decision sessions::decide(const codec::session_header& h, table& t) {
                  limits_.unacknowledged_max);
 }
 
-void sessions::remember(const codec::session_header& h, const session_answer& answer) {
-  if (!applying_ || applying_->first != h.client) {
+void sessions::remember(const codec::session_header& h, session_answer answer) {
+  auto* const r = std::exchange(applying_, 0) == h.client ? find(h.client) : nullptr;
+  if (r == nullptr) {
     codec::broken_invariant("an answer to a command that was not to be applied");
   }
-  auto& r = applying_->second;
-  auto kept = answer;
-  const bool is_too_long = kept.text.size() > limits_.answer_bytes_max;
+  const bool is_too_long = answer.text.size() > limits_.answer_bytes_max;
   if (is_too_long && answer.how == session_answer::outcome::refused) {
-    kept.text.resize(limits_.answer_bytes_max);  // the beginning of a reason is a reason
+    answer.text.resize(limits_.answer_bytes_max);  // the beginning of a reason is a reason
   } else if (is_too_long) {
-    kept.how = session_answer::outcome::not_kept;
-    kept.text = std::string(codec::applied_without_reply) + "; its answer of " +
-                std::to_string(answer.text.size()) +
-                " bytes is not kept for a second time, at most " +
-                std::to_string(limits_.answer_bytes_max);
+    answer.how = session_answer::outcome::not_kept;
+    answer.text = std::string(codec::applied_without_reply) + "; its answer of " +
+                  std::to_string(answer.text.size()) +
+                  " bytes is not kept for a second time, at most " +
+                  std::to_string(limits_.answer_bytes_max);
   }
-  records_.put(key_of("sa", h.client, h.sequence), encode_answer(kept));
-  r.sequences.push_back(h.sequence);
-  put(h.client, r);
-  applying_.reset();
+  records_.put(key_of("sa", h.client, h.sequence), encode_answer(answer));
+  r->sequences.push_back(h.sequence);
 }
 
 }  // namespace troupe::persistence

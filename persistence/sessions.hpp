@@ -6,13 +6,16 @@
 // answer again; one below `acked`, or below what was acknowledged before, is refused; one that asks
 // for order is rejected for now if its predecessor is neither stored nor acknowledged; everything
 // else is applied, once, and its answer stored until the client acknowledges it.
+//
+// One object serves a whole batch. It reads the shared table and each session's record once, and
+// flush() writes them once. The stored bytes do not depend on where a batch ends.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
 #include <variant>
 #include <vector>
 
@@ -68,7 +71,10 @@ class sessions {
   session_decision begin(const codec::session_header& h, raft::term term);
   /// It was applied, or refused by the processor, with this answer. Always follows a begin() that
   /// says so, on the same object.
-  void remember(const codec::session_header& h, const session_answer& answer);
+  void remember(const codec::session_header& h, session_answer answer);
+  /// Call it before the batch is committed. A rollback of the batch may undo only what was written
+  /// between begin() and remember().
+  void flush();
 
  private:
   /// What all sessions share.
@@ -87,18 +93,22 @@ class sessions {
 
     [[nodiscard]] std::uint64_t expires_ms() const;
   };
-  [[nodiscard]] table read_table() const;
+  [[nodiscard]] table read_table();
   void put(const table& t);
-  [[nodiscard]] std::optional<record> find(std::uint64_t client) const;
-  void put(std::uint64_t client, const record& r);
+  void store(const table& t);
+  /// Null for an unknown session. flush() stores the record with the caller's changes.
+  [[nodiscard]] record* find(std::uint64_t client);
+  void store(std::uint64_t client, const record& r);
   void forget_answers(std::uint64_t client, record& r, std::uint64_t below);
   void forget_session(std::uint64_t client, const record& r, table& t);
   void expire(table& t);
   session_decision decide(const codec::session_header& h, table& t);
 
   state_batch& records_;
-  /// The client and its record between begin() and remember(): written once, with the answer.
-  std::optional<std::pair<std::uint64_t, record>> applying_;
+  std::optional<table> table_;
+  bool has_table_changed_ = false;
+  std::map<std::uint64_t, record> used_;  ///< by client, since the last flush()
+  std::uint64_t applying_ = 0;            ///< the client between begin() and remember()
   session_limits limits_;
   time_rule rule_;
 };

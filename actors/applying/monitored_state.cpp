@@ -11,6 +11,7 @@
 #include "codec/feature.hpp"
 #include "persistence/group_agreement.hpp"
 #include "persistence/memory_share.hpp"
+#include "persistence/sessions.hpp"
 
 namespace troupe::actors {
 namespace {
@@ -184,6 +185,13 @@ channel_records& monitored_write::channels() {
   return *channels_;
 }
 
+persistence::sessions& monitored_write::sessions(persistence::time_rule rule) {
+  if (!sessions_) {
+    sessions_ = std::make_unique<persistence::sessions>(own(), persistence::session_limits{}, rule);
+  }
+  return *sessions_;
+}
+
 void monitored_write::count_message(std::string_view receiver, std::string_view command) {
   count_memory(receiver.size() + command.size());
   put_bytes_ += receiver.size() + command.size();
@@ -241,6 +249,7 @@ persistence::status monitored_write::commit(const persistence::applied_change& a
     digests_.stored.last_skipped = std::max(digests_.stored.last_skipped, at.index);
   }
   if (has_commands_) persistence::put_digest(stored_->own(), digests_.stored);
+  if (sessions_) sessions_->flush();
   // Before the commit, which spends the batch.
   auto news = channels_ ? channels_->news_so_far() : std::nullopt;
   auto done = stored_->commit(at);

@@ -17,8 +17,13 @@
 #include "actors/applying/apply_monitor.hpp"
 #include "actors/channels/channel_news.hpp"
 #include "persistence/group_state.hpp"
+#include "persistence/log_time.hpp"
 #include "persistence/prefix_discard.hpp"
 #include "troupe/processor.hpp"
+
+namespace troupe::persistence {
+class sessions;
+}
 
 namespace troupe::actors {
 
@@ -181,6 +186,8 @@ class monitored_write final : public persistence::state_write,
   void note_unchanged(raft::log_index index) const { state_->note_unchanged(index); }
   /// Every change to the channels must go through this.
   [[nodiscard]] channel_records& channels();
+  /// The same for the sessions; commit() flushes them. A batch has one level, and so one `rule`.
+  [[nodiscard]] persistence::sessions& sessions(persistence::time_rule rule);
   /// Adds a message to the digest and to the batch's size. Call it before the message is stored.
   void count_message(std::string_view receiver, std::string_view command);
   /// Adds the writes since the last savepoint, and the reply, to the digests.
@@ -202,6 +209,8 @@ class monitored_write final : public persistence::state_write,
   monitored_state::digests digests_;
   std::vector<hashed_write> writes_;  ///< since the last savepoint
   checkpoint_window checkpoints_;
+  /// Null until a command needs them.
+  std::unique_ptr<persistence::sessions> sessions_;
   std::unique_ptr<channel_records> channels_;  ///< null until a command needs them
   std::uint64_t sends_ = 0;                    ///< since the last savepoint
   std::uint64_t bytes_ = 0;                    ///< that the batch holds in memory

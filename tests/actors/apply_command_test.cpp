@@ -5,11 +5,14 @@
 #include <catch2/catch.hpp>
 #include <functional>
 #include <new>
+#include <random>
 #include <stdexcept>
 #include <string>
 #include <system_error>
+#include <vector>
 
 #include "actors/apply_hold.hpp"
+#include "actors/applying/monitored_state.hpp"
 #include "codec/session_codec.hpp"
 #include "codec/session_errors.hpp"
 #include "persistence/memory_state.hpp"
@@ -162,6 +165,65 @@ TEST_CASE("a rejection whose text looks like a stored code reaches the client as
     REQUIRE(received);
     CHECK(received->code == error_code::refused);
     CHECK(received->message == text);
+  }
+}
+
+TEST_CASE("a batch writes a session's record only when it is committed") {
+  const auto stored = std::make_shared<persistence::memory_state>();
+  replica r;
+  r.write = actors::monitored_state::of(stored)->begin();
+  REQUIRE(r.apply_in_session({}) == "applied");
+  REQUIRE(r.apply_in_session({.client = 1, .sequence = 1, .acked = 1}) == "applied");
+  const std::string key("ss\0\0\0\0\0\0\0\1", 10);
+  CHECK_FALSE(r.write->own().get(key));
+  stored->stall(1);
+  CHECK(r.commit() == status_code::stalled);
+  CHECK(r.commit() == status_code::ok);
+  CHECK(stored->own_keys().contains(key));
+}
+
+TEST_CASE("sessions store the same bytes and replies wherever batches end") {
+  const auto level = GENERATE(codec::group_level::level_0, codec::group_level::level_7,
+                              codec::group_level::level_8);
+  std::mt19937_64 random(GENERATE(1U, 2U, 3U));
+  const auto batched = std::make_shared<persistence::memory_state>();
+  const auto monitored = actors::monitored_state::of(batched);
+  auto batch = monitored->begin();
+  persistence::memory_state single;
+  const auto processor = [](const command& c, persistence::state_batch& data) {
+    const auto index = c.index.value();
+    data.put("last", std::to_string(index));
+    return index % 5 == 0 ? reply::refused("no") : reply::ok(std::string(index % 300, 'x'));
+  };
+  std::vector<codec::session_header> newest;  // of each session
+  std::uint64_t now_ms = 0;
+  for (std::uint64_t index = 1; index <= 2'000; ++index) {
+    now_ms += random() % 100 == 0 ? 8'000 : random() % 2;
+    codec::session_header h;
+    if (newest.empty() || random() % 50 == 0) {
+      newest.push_back({.client = index, .acked = 1, .ttl_ms = random() % 2});
+    } else {
+      auto& last = newest[newest.size() - 1 - random() % newest.size() % 4];
+      if (last.sequence == 0 || random() % 4 != 0) ++last.sequence;
+      if (random() % 8 == 0) last.acked += random() % (last.sequence - last.acked + 1);
+      h = last;
+    }
+    h.stamp_ms = now_ms;
+    const persistence::applied_change at{raft::log_index{index}, raft::term{1 + index / 700}, {}};
+    const actors::logged_command entry(
+        {at.index, at.term, raft::bytes(codec::encode_session(h, ""))}, raft::entry_type::session,
+        level);
+    const auto alone = single.begin();
+    const auto expected = actors::apply_command(entry, *alone, processor);
+    REQUIRE(alone->commit(at).ok());
+    const auto found = actors::apply_command(entry, *batch, processor);
+    REQUIRE(found.data == expected.data);
+    REQUIRE(found.error == expected.error);
+    if (random() % 40 != 0) continue;
+    REQUIRE(batch->commit(at).ok());
+    batch = monitored->begin();
+    REQUIRE(batched->own_keys() == single.own_keys());
+    REQUIRE(batched->keys() == single.keys());
   }
 }
 

@@ -188,9 +188,9 @@ DEFECTS = [
          "  auto target = PLANTED ? m.state.now().applied() : m.state.flushed().applied();\n")]),
     Defect("session_answer_not_stored", "a session knows the command but not its answer", [
         ("persistence/sessions.cpp",
-         "  records_.put(key_of(\"sa\", h.client, h.sequence), encode_answer(kept));\n",
-         "  if (PLANTED) kept.text = std::string(8, '\\0');\n"
-         "  records_.put(key_of(\"sa\", h.client, h.sequence), encode_answer(kept));\n")]),
+         "  records_.put(key_of(\"sa\", h.client, h.sequence), encode_answer(answer));\n",
+         "  if (PLANTED) answer.text = std::string(8, '\\0');\n"
+         "  records_.put(key_of(\"sa\", h.client, h.sequence), encode_answer(answer));\n")]),
     Defect("retry_applied_twice", "a retry takes effect again", [
         ("persistence/sessions.cpp", "  const bool is_stored =\n",
          "  const bool is_stored = !PLANTED &&\n")]),

@@ -35,8 +35,9 @@ struct bare_group {
   std::uint64_t index = 0;
 
   std::uint64_t open(std::uint64_t now, std::uint64_t ttl_ms = ttl) {
-    const auto a =
-        sessions(records, limits, rule).open(opening(now, ttl_ms), log_index{++index}, leads);
+    sessions known(records, limits, rule);
+    const auto a = known.open(opening(now, ttl_ms), log_index{++index}, leads);
+    known.flush();
     return a.how == outcome::applied ? a.index.value() : 0;
   }
   /// The stored answer, or nothing: then it is applied and answered with `answer`.
@@ -46,9 +47,11 @@ struct bare_group {
     sessions known(records, limits, rule);
     auto decided = known.begin(h, leads);
     if (auto* answered = std::get_if<session_answer>(&decided)) {
+      known.flush();
       return *answered;
     }
     known.remember(h, {how, answer, log_index{index}, term{1}});
+    known.flush();
     return std::nullopt;
   }
   [[nodiscard]] std::size_t stored(const std::string& kind) const {
@@ -312,6 +315,7 @@ std::string apply(group_state& state, std::uint64_t index, const session_header&
       text = command;
     }
   }
+  known.flush();
   REQUIRE(write->commit({log_index{index}, term{1}, {}}).ok());
   return text;
 }

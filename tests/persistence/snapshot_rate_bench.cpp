@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <iostream>
+#include <memory>
 #include <random>
 
 #include "persistence/sessions.hpp"
@@ -75,27 +76,32 @@ TEST_CASE("bench: commands with a session and without", "[.][bench]") {
     auto store = open_large(directory.path() + "/state");
     const auto state = *store->open_group(raft::group_id{7}, voters_of({1}));
     auto batch = state->begin();
+    auto known = std::make_unique<sessions>(batch->own());
+    const auto end_batch = [&](std::uint64_t index) {
+      known->flush();
+      commit(*batch, index);
+      batch = state->begin();
+      known = std::make_unique<sessions>(batch->own());
+    };
     for (std::uint64_t i = 1; i <= clients; ++i) {
-      sessions(batch->own()).open({0, 0, 0, 1, 60'000}, log_index{i}, term{1});
+      known->open({0, 0, 0, 1, 60'000}, log_index{i}, term{1});
     }
-    commit(*batch, clients);
+    end_batch(clients);
     std::vector<std::uint64_t> slices;
     auto start = clock::now();
     for (std::uint64_t i = 0; i < commands; ++i) {
       const auto sequence = 1 + i / clients;
-      sessions known(batch->own());
       const codec::session_header h{1 + i % clients, sequence, sequence, 1 + i / 100, 0};
       if (in_session) {
-        static_cast<void>(known.begin(h, term{1}));
+        static_cast<void>(known->begin(h, term{1}));
       }
       batch->set_savepoint();
       batch->put("key" + std::to_string(i % 5000), "a value of some twenty bytes");
       if (in_session) {
-        known.remember(h, {session_answer::outcome::applied, "ok", log_index{i}, term{1}});
+        known->remember(h, {session_answer::outcome::applied, "ok", log_index{i}, term{1}});
       }
       if (i % 500 == 499) {
-        commit(*batch, clients + i + 1);
-        batch = state->begin();
+        end_batch(clients + i + 1);
       }
       if (i % 50'000 == 49'999) {
         slices.push_back(static_cast<std::uint64_t>(50'000 / seconds_since(start)));

@@ -127,6 +127,7 @@ replicated_state::replicated_state(raft::snapshot_point begins)
     h.ttl_ms = UINT64_MAX;  // a day: longer than any group goes on
     all.open(h, raft::log_index{session_of(client)}, raft::term{});
   }
+  all.flush();
 }
 
 replicated_state::effect replicated_state::apply(const raft::entry& e) {
@@ -152,11 +153,13 @@ replicated_state::effect replicated_state::run_in_session(const raft::entry& e) 
   persistence::sessions all(records, {}, persistence::time_rule::measured);
   const auto decided = all.begin(sent->header, e.term);
   if (const auto* known = std::get_if<persistence::session_answer>(&decided)) {
+    all.flush();
     return {.answer = reply_of(*known), .is_repeated = true, .is_command = true};
   }
   const auto done = run(command_of(sent->command.view()), e.index);
   all.remember(sent->header, {done.answer.is_refused ? outcome::refused : outcome::applied,
                               text_of(done.answer.value), e.index, e.term});
+  all.flush();
   return done;
 }
 

@@ -24,7 +24,7 @@ class session_world {
         ordered_from_(chance_.one_in(4) ? chance_.below(command_count) : 0) {}
 
   void run() {
-    persistence::sessions(records_).open({}, raft::log_index{1}, raft::term{1});
+    table_.open({}, raft::log_index{1}, raft::term{1});
     submit();
     while (!events_.empty()) {
       const auto next = events_.extract(events_.begin());
@@ -130,8 +130,8 @@ class session_world {
     const auto sent = codec::decode_session(entry);
     auto header = sent->header;
     if (++entries_ <= ordered_from_) header.ttl_ms = 0;
-    persistence::sessions table(records_);
-    const auto decided = table.begin(header, raft::term{1});
+    if (chance_.one_in(4)) table_.flush();  // a batch ends
+    const auto decided = table_.begin(header, raft::term{1});
     const auto* const known = std::get_if<persistence::session_answer>(&decided);
     if (out_ != nullptr) {
       const auto line = "session: sequence " + std::to_string(header.sequence) + ", acked " +
@@ -149,7 +149,7 @@ class session_world {
     require(applied_.insert(header.sequence).second, "a session applies a command once");
     require(header.sequence <= unordered_through_ || header.sequence == *applied_.rbegin(),
             "a session's commands are applied in order");
-    table.remember(header, {verdict::applied, std::string(sent->command.view()), {}, {}});
+    table_.remember(header, {verdict::applied, std::string(sent->command.view()), {}, {}});
     return response{sent->command, {}, {}};
   }
 
@@ -164,6 +164,7 @@ class session_world {
   window window_{{.client = 1, .ttl_ms = codec::session_in_order}};
   persistence::memory_space empty_;
   persistence::memory_batch records_{empty_};
+  persistence::sessions table_{records_};
   std::uint64_t submitted_ = 0;
   std::uint64_t newest_sent_ = 0;
   std::uint64_t entries_ = 0;
