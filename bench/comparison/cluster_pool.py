@@ -113,4 +113,5 @@ class Pool:
             return str(build.first_line([build.etcd_program(self.args), "--version"]).split()[-1])
         if system.startswith("dragonboat"):
             return f"v4, commit {peer_programs.DRAGONBOAT[-12:-5]}"
-        return {"r-nacos": peer_programs.RNACOS, "baseline": str(self.args.baseline_name)}[system]
+        return {"r-nacos": peer_programs.RNACOS, "Aeron Cluster": peer_programs.AERON,
+                "SOFAJRaft": peer_programs.JRAFT, "baseline": str(self.args.baseline_name)}[system]

@@ -14,7 +14,7 @@ import uuid
 from collections.abc import Callable
 from typing import Any
 
-from comparison import cluster_pool, peer_clusters
+from comparison import cluster_pool, isolation, peer_clusters, peer_programs
 
 Sample = dict[str, Any]
 BUSY = 256  # clients
@@ -22,6 +22,7 @@ PIPELINED_CLIENTS = 64  # share the writes in flight if there are more than BUSY
 KEYS = 10_000
 ACTORS = 100_000
 WARM_START_S = 0.3
+JAVA_WARMUP_FACTOR = 10  # a new JVM compiles the load's code on the cores that run it
 
 
 @dataclasses.dataclass(frozen=True)
@@ -33,6 +34,7 @@ class Turn:
     system: str | None
     cluster: Any
     is_first: bool
+    warmup_factor: float = 1
 
     @property
     def pids(self) -> list[int]:
@@ -44,7 +46,8 @@ class Turn:
         if self.system == "Nacos" and self.is_first:
             return float(self.args.jvm_warmup)
         is_cold = self.is_first or self.cluster is None
-        return float(self.args.warmup if is_cold else min(self.args.warmup, WARM_START_S))
+        warmup_s = float(self.args.warmup if is_cold else min(self.args.warmup, WARM_START_S))
+        return self.warmup_factor * warmup_s
 
     @property
     def times(self) -> list[object]:
@@ -87,7 +90,7 @@ def nacos(load: str, *more: object, over_http: bool = False, to_other_node: bool
 
 
 def sample_of(found: Any, cpu_us: float) -> Sample:
-    """From the JSON of troupe-bench, which the Go generators also print."""
+    """From the JSON of troupe-bench, which the Go and Java generators also print."""
     return {"rate": found["per_second"], "p50_ms": found["latency_ms"]["p50"],
             "p99_ms": found["latency_ms"]["p99"], "cpu_us": cpu_us,
             "failures": sum(found["errors"].values())}
@@ -139,6 +142,26 @@ def dragonboat(writes: Writes, state: str = "memory") -> Load:
     log = "pebble" if writes.in_flight <= BUSY else "tan"
     return lambda turn: writes.run(turn, turn.args.peers / "dragonboat" / "load", "--log", log,
                                    "--state", state)
+
+
+def java(writes: Writes, *main_and_options: str) -> Load:
+    """Runs a class of bench/java_loads, which explains its settings."""
+    def measure(turn: Turn) -> Sample:
+        if not isolation.is_isolated():  # the nodes have fixed ports
+            raise SystemExit("peers are started only in a network namespace with only loopback")
+        return writes.run(dataclasses.replace(turn, warmup_factor=JAVA_WARMUP_FACTOR), "java",
+                          f"@{peer_programs.JAVA_LOADS / 'jvm.options'}", "-cp",
+                          peer_programs.java_class_path(turn.args.peers), *main_and_options)
+    return measure
+
+
+def aeron(writes: Writes) -> Load:
+    """A single write leaves the cores free, so idle threads need not sleep."""
+    return java(writes, "AeronLoad", "--idle", "yield" if writes.in_flight == 1 else "backoff")
+
+
+def jraft(writes: Writes) -> Load:
+    return java(writes, "JraftLoad")
 
 
 def actors(operation: str) -> Load:

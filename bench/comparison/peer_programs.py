@@ -1,6 +1,6 @@
 """peer_programs: builds the systems that Troupe is compared with, from their package registries.
 
-Each has a folder of its own. After changing a version here, delete that folder.
+Each has a folder, which the Java peers share. After changing a version here, delete that folder.
 """
 
 import os
@@ -16,7 +16,11 @@ ETCD = "v3.7.5"
 DRAGONBOAT = "v4.0.0-20250723143628-076c7f6497dc"
 DRAGONBOAT_MODULE = "github.com/lni/dragonboat/v4"
 ETCD_SERVER = "go.etcd.io/etcd/server/v3"
-TOOLS = {"go": "Go 1.27", "cargo": "Rust 1.100"}
+AERON = "1.51.0"
+JRAFT = "1.4.1"
+JAVA_LOADS = BENCH / "java_loads"
+TOOLS = {"go": "Go 1.27", "cargo": "Rust 1.100", "mvn": "Maven 3.10 with Java 25",
+         "javac": "Java 25"}
 
 
 def run(folder: pathlib.Path, tool: str, *arguments: str) -> None:
@@ -57,6 +61,22 @@ def build_dragonboat(peers: pathlib.Path) -> None:
                   path=f"{DRAGONBOAT_MODULE}/load")
 
 
+def java_class_path(peers: pathlib.Path) -> str:
+    return f"{peers / 'java'}:{peers / 'java' / 'lib' / '*'}"
+
+
+def build_java_loads(peers: pathlib.Path) -> None:
+    """Maven writes beside its pom.xml, so it gets a copy."""
+    folder = peers / "java"
+    folder.mkdir(parents=True, exist_ok=True)
+    shutil.copy(JAVA_LOADS / "pom.xml", folder)
+    run(folder, "mvn", "--batch-mode", "--quiet", f"-Daeron.version={AERON}",
+        f"-Djraft.version={JRAFT}", "-DoutputDirectory=lib", "enforcer:enforce",
+        "dependency:copy-dependencies")
+    run(folder, "javac", "--release", "25", "-cp", "lib/*", "-d", ".",
+        *map(str, JAVA_LOADS.glob("*.java")))
+
+
 def build_rnacos(peers: pathlib.Path) -> None:
     if not (peers / "rnacos" / "bin" / "rnacos").exists():
         run(peers / "rnacos", "cargo", "install", "rnacos", "--version", RNACOS, "--locked",
@@ -86,4 +106,5 @@ def require_python(installation: pathlib.Path, package: str, may_install: bool) 
                    check=True)
 
 
-BUILDERS = {"r-nacos": build_rnacos, "etcd": build_etcd, "dragonboat": build_dragonboat}
+BUILDERS = {"r-nacos": build_rnacos, "etcd": build_etcd, "dragonboat": build_dragonboat,
+            "Aeron Cluster": build_java_loads, "SOFAJRaft": build_java_loads}

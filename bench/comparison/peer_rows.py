@@ -2,11 +2,12 @@
 
 import dataclasses
 
-from comparison.peer_loads import (Load, Writes, actors, dragonboat, idle_memory, in_process, nacos,
-                                   puts)
+from comparison.peer_loads import (Load, Writes, actors, aeron, dragonboat, idle_memory,
+                                   in_process, jraft, nacos, puts)
 
 ON_PEBBLE = "dragonboat on Pebble"
-PEERS = ("r-nacos", "Nacos", "etcd", "dragonboat", ON_PEBBLE, "baseline")
+AERON, JRAFT = "Aeron Cluster", "SOFAJRaft"
+PEERS = ("r-nacos", "Nacos", "etcd", "dragonboat", ON_PEBBLE, AERON, JRAFT, "baseline")
 AGAINST_NACOS = ", against Nacos"
 
 
@@ -28,6 +29,7 @@ class Comparison:
     at_most: float | None = None
     ours: str = "Troupe"
     figure: str = "rate"
+    is_on_page: bool = False  # keeps it in a brief row, although it has no target
 
 
 @dataclasses.dataclass(frozen=True)
@@ -40,9 +42,9 @@ class Row:
     restarted: tuple[str, ...] = ()
 
     def brief(self) -> "Row":
-        """Keeps the first comparison, those with a target, and their sides."""
+        """Keeps the first comparison, those with a target or on the page, and their sides."""
         kept = [one for one in self.comparisons
-                if one is self.comparisons[0] or one.at_least or one.at_most]
+                if one is self.comparisons[0] or one.at_least or one.at_most or one.is_on_page]
         names = {name for one in kept for name in (one.ours, one.theirs)}
         return dataclasses.replace(self, comparisons=kept,
                                    sides=[side for side in self.sides if side.name in names])
@@ -68,6 +70,10 @@ def beside_dragonboat(writes: Writes, ours: str = "Troupe") -> list[Side]:
     return [Side(ours, None, in_process(writes)), Side("dragonboat", None, dragonboat(writes)),
             Side(ON_PEBBLE, None, dragonboat(writes, "pebble")),
             Side("baseline", None, in_process(writes, is_baseline=True))]
+
+
+def java_peers(writes: Writes) -> list[Side]:
+    return [Side(AERON, None, aeron(writes)), Side(JRAFT, None, jraft(writes))]
 
 
 def many_groups(writes: Writes) -> Row:
@@ -109,23 +115,28 @@ ROWS = {
     "group": Row(
         "4,096 writes in flight",
         [Side("100 groups", None, in_process(Writes(100, 4_096))),
-         *beside_dragonboat(Writes(1, 4_096), "one group")],
+         *beside_dragonboat(Writes(1, 4_096), "one group"), *java_peers(Writes(1, 4_096))],
         [Comparison("dragonboat", 1.3, ours="one group"),
-         Comparison(ON_PEBBLE, 2, ours="one group"), Comparison("baseline", ours="one group"),
+         Comparison(ON_PEBBLE, 2, ours="one group"), Comparison(AERON, 1.6, ours="one group"),
+         Comparison(JRAFT, ours="one group", is_on_page=True),
+         Comparison("baseline", ours="one group"),
          Comparison("one group", 0.9, ours="100 groups")]),
     "group_bare": Row(
         "4,096 writes in flight, with dragonboat's commands",
         [Side("Troupe", None, in_process(Writes(1, 4_096), "--bare-commands")),
-         Side("dragonboat", None, dragonboat(Writes(1, 4_096)))], [Comparison("dragonboat")]),
+         Side("dragonboat", None, dragonboat(Writes(1, 4_096))), *java_peers(Writes(1, 4_096))],
+        [Comparison("dragonboat"), Comparison(AERON), Comparison(JRAFT)]),
     "group_shallow": Row(
         "64 writes in flight",
         [Side("one group", None, in_process(Writes(1, 64))),
          Side("100 groups", None, in_process(Writes(100, 64)))],
         [Comparison("one group", 0.7, ours="100 groups")]),
     "group_single": Row(
-        "one write in flight", beside_dragonboat(Writes(1, 1)),
+        "one write in flight", [*beside_dragonboat(Writes(1, 1)), *java_peers(Writes(1, 1))],
         [Comparison("dragonboat", at_most=0.4, figure="p50_ms"),
-         Comparison(ON_PEBBLE, figure="p50_ms"), Comparison("baseline", figure="p50_ms")]),
+         Comparison(ON_PEBBLE, figure="p50_ms"),
+         *(Comparison(peer, figure="p50_ms", is_on_page=True) for peer in (AERON, JRAFT)),
+         Comparison("baseline", figure="p50_ms")]),
     **IN_TURN,
     **AT_RANDOM,
     "kv": Row(

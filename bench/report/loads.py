@@ -3,7 +3,7 @@
 import re
 from typing import NamedTuple
 
-from comparison.peer_rows import AT_RANDOM, ON_PEBBLE
+from comparison.peer_rows import AERON, AT_RANDOM, JRAFT, ON_PEBBLE
 
 from .parts import GROUP_ROWS
 
@@ -62,12 +62,14 @@ IDLE_GROUPS = (1_000, 9_999)
 TABLES = {
     "raft": [
         Row("writes to one Raft group", "raft", "group, one group",
-            (Versus("dragonboat", "group, dragonboat"), Versus(ON_PEBBLE, f"group, {ON_PEBBLE}"))),
+            tuple(Versus(peer, f"group, {peer}")
+                  for peer in ("dragonboat", ON_PEBBLE, AERON, JRAFT))),
         *(Row(f"writes to {AT_RANDOM[name].title.partition(' at random')[0]}", "random_groups",
               f"{name}, Troupe", (Versus("dragonboat", f"{name}, dragonboat"),))
           for name in GROUP_ROWS),
         Row("one write", "raft", "group_single, Troupe",
-            (Versus("dragonboat", "group_single, dragonboat"),), P50)],
+            tuple(Versus(peer, f"group_single, {peer}") for peer in ("dragonboat", AERON, JRAFT)),
+            P50)],
     "kv": [
         Row("HTTP puts", "overview", "puts, Troupe", (Versus("etcd", "puts, etcd"),)),
         Row("puts from the native client", "kv", "kv, native client",

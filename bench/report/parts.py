@@ -19,6 +19,8 @@ PEER_VERSIONS = {
     "Valkey": databases.PACKAGES[0].partition("=")[2],
     "PostgreSQL": databases.PACKAGES[1].partition("=")[2],
     "dragonboat": f"v4 ({peer_programs.DRAGONBOAT[-12:-5]})",
+    "Aeron Cluster": peer_programs.AERON,
+    "SOFAJRaft": peer_programs.JRAFT,
     "etcd": peer_programs.ETCD[1:],
     "r-nacos": peer_programs.RNACOS}
 

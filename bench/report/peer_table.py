@@ -17,6 +17,8 @@ GUARANTEES = {
     "Nacos": ("yes", "**no**"),
     "etcd": ("yes", "yes"),
     "dragonboat": ("yes", "yes"),
+    "Aeron Cluster": ("yes, as configured here", "through the log"),
+    "SOFAJRaft": ("yes", "yes"),
     "baseline": ("yes", "as Troupe, of which it is an older build"),
 }
 

@@ -9,7 +9,7 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 sys.path.insert(0, str(ROOT / "bench"))
 
 from comparison import peer_rows  # noqa: E402  (found through the path above)
-from report import peer_table  # noqa: E402
+from report import loads, parts, peer_table  # noqa: E402
 
 MACHINE = {"cores": 2, "processor": "one", "memory_gib": 4, "file_system": "ext4", "sync_ms": 0.2}
 
@@ -64,6 +64,14 @@ class PeerTableTest(unittest.TestCase):
 
         self.assertEqual(sides("turn_16x256"), ["Troupe", "dragonboat"])
         self.assertEqual(sides("read_single"), ["Troupe", "r-nacos", "`--lease-reads`"])
+
+    def test_a_brief_row_has_every_side_that_the_page_shows(self) -> None:
+        commands = parts.commands(is_quick=False)
+        for row in (row for rows in loads.TABLES.values() for row in rows):
+            if "--brief" in commands[row.part]:
+                for series in (row.series, *(versus.series for versus in row.versus)):
+                    name, _, side = series.partition(", ")
+                    self.assertIn(side, [one.name for one in peer_rows.ROWS[name].brief().sides])
 
     def test_every_comparison_names_sides_of_its_row(self) -> None:
         for name, row in peer_rows.ROWS.items():
