@@ -201,6 +201,9 @@ reply decide_in_session(const command& c, persistence::sessions& known, command_
   const auto level = codec::applied_level();
   if (sent->header.client == 0) {
     const auto offset = codec::supports(level, codec::feature::kinds) ? sent->header.sequence : 0;
+    if (!codec::supports(level, codec::feature::reply_slots)) {
+      sent->header.acked = 0;  // see codec::session_slots_max
+    }
     return to_reply(known.open(sent->header, c.index + offset, c.term));
   }
   auto header = sent->header;

@@ -30,6 +30,8 @@ enum class feature : std::uint8_t {
   bundles = 7,
   /// A session keeps a command's whole outcome, so that a retry gets what the first attempt got.
   exact_retries = 8,
+  /// A new session can keep its replies in rows that it reuses, and have more commands in flight.
+  reply_slots = 8,
   /// A rescue moves the log index forward, beyond every index that the lost nodes may have used.
   rescue_leaps = 8,
   /// A node cancels a wait that it has forwarded, once that has ended.

@@ -28,6 +28,11 @@ inline constexpr std::uint64_t session_in_order = 1;
 /// 0.6.0 compare it: do not change.
 inline constexpr std::string_view session_out_of_order = "session: out of order";
 
+/// In a registration's `acked`: asks for a session with reply slots, which is always in order and
+/// may have this many unacknowledged commands. A group that grants it replies with this number, in
+/// 8 big-endian bytes. Entries below feature::reply_slots ignore it, and their reply is empty.
+inline constexpr std::uint64_t session_slots_max = 1024;
+
 struct session_command {
   session_header header;
   raft::bytes command;  ///< points into the decoded buffer

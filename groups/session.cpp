@@ -97,6 +97,7 @@ session::session(std::shared_ptr<internals> parts) : internals_(std::move(parts)
 
 void session::open(group where, const session_options& options, std::function<void(opened)> done) {
   codec::session_header h;
+  h.acked = codec::session_slots_max;
   h.ttl_ms = static_cast<std::uint64_t>(bounded(options.time_to_live).count());
   auto answered = [where, done = std::move(done)](result r) {
     // A registration that was sent twice leaves a session that nobody uses; it expires.

@@ -1,7 +1,9 @@
 // sessions: see the header. Records, all numbers in big-endian order; on disk: do not change.
 //   "st"                        clock(8) count(8) due(8), and with measured time: term(8) stamp(8)
 //   "ss" client(8)              ttl(8) used(8) due(8) acked(8) sequence(8)…
+//                               or with slots: … acked(8) slots(2) filled(2) to_erase(2)
 //   "sa" client(8) sequence(8)  outcome(1) index(8) term(8), with outcome 6 code(2) reason(1), text
+//                               With slots, the key has the sequence modulo their number.
 //   "se" due(8) client(8)       nothing; when to look whether the session has expired
 //
 // A command must not cost a scan: a session's place in the order of expiry is moved only when its
@@ -25,6 +27,10 @@ constexpr std::string_view table_key = "st";
 constexpr std::size_t expired_at_once = 4;
 /// The stored outcome of a rejection that has a code or a reason of its own.
 constexpr char refused_with_code = 6;
+/// No record that lists sequences has this size.
+constexpr std::size_t record_with_slots_bytes = 4 * field_bytes + 3 * sizeof(std::uint16_t);
+/// An acknowledged answer up to this size stays in its slot until the next one overwrites it.
+constexpr std::size_t short_answer_bytes_max = 256;
 
 std::string key_of(std::string_view kind, std::uint64_t first) {
   std::string key(kind);
@@ -87,6 +93,17 @@ std::uint64_t sessions::record::expires_ms() const {
   return used_ms + std::min(ttl_ms, UINT64_MAX - used_ms);
 }
 
+bool sessions::record::has_answer(std::uint64_t sequence) const {
+  if (slots != 0) {
+    return sequence >= acked && sequence - acked < filled;
+  }
+  return std::ranges::find(sequences, sequence) != sequences.end();
+}
+
+std::uint64_t sessions::record::row_of(std::uint64_t sequence) const {
+  return slots != 0 ? sequence % slots : sequence;
+}
+
 // ---- records -----------------------------------------------------------------------------------
 
 sessions::table sessions::read_table() {
@@ -130,7 +147,11 @@ sessions::record* sessions::find(std::uint64_t client) {
     return &known->second;
   }
   const auto stored = records_.get(key_of("ss", client));
-  if (!stored || stored->size() < 4 * field_bytes || stored->size() % field_bytes != 0) {
+  if (!stored || stored->size() < 4 * field_bytes) {
+    return nullptr;
+  }
+  const bool has_slots = stored->size() == record_with_slots_bytes;
+  if (!has_slots && stored->size() % field_bytes != 0) {
     return nullptr;
   }
   const auto number = [&](std::size_t i) {
@@ -139,6 +160,14 @@ sessions::record* sessions::find(std::uint64_t client) {
   record r{number(0), number(1), number(2), number(3), {}};
   for (std::size_t i = 4; i < stored->size() / field_bytes; ++i) {
     r.sequences.push_back(number(i));
+  }
+  if (has_slots) {
+    const auto count = [&](std::size_t i) {
+      return read_big_endian<std::uint16_t>(*stored, 4 * field_bytes + i * sizeof(std::uint16_t));
+    };
+    r.slots = count(0);
+    r.filled = count(1);
+    r.to_erase = count(2);
   }
   return &used_.emplace(client, std::move(r)).first->second;
 }
@@ -151,7 +180,26 @@ void sessions::store(std::uint64_t client, const record& r) {
   for (const auto sequence : r.sequences) {
     append_big_endian(stored, sequence);
   }
+  if (r.slots != 0) {
+    for (const auto n : {r.slots, r.filled, r.to_erase}) {
+      append_big_endian(stored, static_cast<std::uint16_t>(n));
+    }
+  }
   records_.put(key_of("ss", client), stored);
+}
+
+/// The ring grows only when it is full, so a session has about as many rows as commands in flight.
+void sessions::double_slots(std::uint64_t client, record& r) {
+  for (std::uint64_t i = 0; i < r.filled; ++i) {
+    const auto slot = (r.acked + i) % (2 * r.slots);
+    if (slot < r.slots) {
+      continue;
+    }
+    const auto from = key_of("sa", client, slot - r.slots);
+    records_.put(key_of("sa", client, slot), records_.get(from).value_or(""));
+    records_.erase(from);
+  }
+  r.slots *= 2;
 }
 
 void sessions::flush() {
@@ -169,6 +217,15 @@ void sessions::flush() {
 // ---- forgetting --------------------------------------------------------------------------------
 
 void sessions::forget_answers(std::uint64_t client, record& r, std::uint64_t below) {
+  if (below <= r.acked) {
+    return;
+  }
+  const auto forgotten = below - r.acked;
+  for (std::uint64_t i = 0; i < std::min(forgotten, r.to_erase); ++i) {
+    records_.erase(key_of("sa", client, r.row_of(r.acked + i)));
+  }
+  r.to_erase -= std::min(forgotten, r.to_erase);
+  r.filled -= std::min(forgotten, r.filled);
   std::erase_if(r.sequences, [&](std::uint64_t sequence) {
     if (sequence >= below) {
       return false;
@@ -176,12 +233,15 @@ void sessions::forget_answers(std::uint64_t client, record& r, std::uint64_t bel
     records_.erase(key_of("sa", client, sequence));
     return true;
   });
-  r.acked = std::max(r.acked, below);
+  r.acked = below;
 }
 
 void sessions::forget_session(std::uint64_t client, const record& r, table& t) {
   for (const auto sequence : r.sequences) {
     records_.erase(key_of("sa", client, sequence));
+  }
+  for (std::uint64_t slot = 0; slot < r.slots; ++slot) {
+    records_.erase(key_of("sa", client, slot));
   }
   records_.erase(key_of("se", r.due_ms, client));
   records_.erase(key_of("ss", client));
@@ -240,12 +300,17 @@ session_answer sessions::open(const codec::session_header& h, raft::log_index in
   fresh.used_ms = t.clock.now_ms;
   fresh.due_ms = fresh.expires_ms();
   fresh.acked = 1;
+  std::string granted;
+  if (h.acked == codec::session_slots_max) {
+    fresh.slots = 1;
+    append_big_endian(granted, codec::session_slots_max);
+  }
   used_.insert_or_assign(index.value(), fresh);
   records_.put(key_of("se", fresh.due_ms, index.value()), {});
   ++t.count;
   t.due_ms = std::min(t.due_ms, fresh.due_ms);
   put(t);
-  return {session_answer::outcome::applied, {}, index, term};
+  return {session_answer::outcome::applied, std::move(granted), index, term};
 }
 
 session_decision sessions::begin(const codec::session_header& h, raft::term term) {
@@ -280,12 +345,10 @@ session_decision sessions::decide(const codec::session_header& h, table& t) {
                           error_code::refused,
                           error_reason::unknown_session};
   }
-  const bool is_stored =
-      std::find(r->sequences.begin(), r->sequences.end(), h.sequence) != r->sequences.end();
+  const bool is_stored = r->has_answer(h.sequence);
+  const bool is_ordered = h.ttl_ms == codec::session_in_order || r->slots != 0;
   // An acknowledged predecessor was applied or never will be, so it cannot follow this command.
-  if (h.ttl_ms == codec::session_in_order && !is_stored && h.sequence > r->acked &&
-      std::find(r->sequences.rbegin(), r->sequences.rend(), h.sequence - 1) ==
-          r->sequences.rend()) {
+  if (is_ordered && !is_stored && h.sequence > r->acked && !r->has_answer(h.sequence - 1)) {
     return session_answer{outcome::limited,
                           std::string(codec::session_out_of_order),
                           {},
@@ -293,12 +356,14 @@ session_decision sessions::decide(const codec::session_header& h, table& t) {
                           error_code::refused,
                           error_reason::out_of_order};
   }
-  if (!is_stored && h.sequence >= r->acked && r->sequences.size() < limits_.unacknowledged_max) {
+  const auto answers = r->slots != 0 ? r->filled : r->sequences.size();
+  const auto answers_max = r->slots != 0 ? codec::session_slots_max : limits_.unacknowledged_max;
+  if (!is_stored && h.sequence >= r->acked && answers < answers_max) {
     applying_ = h.client;
     return apply_command{};
   }
   if (is_stored) {
-    return decode_answer(records_.get(key_of("sa", h.client, h.sequence)).value_or(""));
+    return decode_answer(records_.get(key_of("sa", h.client, r->row_of(h.sequence))).value_or(""));
   }
   if (h.sequence < r->acked) {
     return session_answer{outcome::too_late,
@@ -306,8 +371,7 @@ session_decision sessions::decide(const codec::session_header& h, table& t) {
                           {},
                           {}};
   }
-  return limited("unacknowledged answers of the session:", r->sequences.size(),
-                 limits_.unacknowledged_max);
+  return limited("unacknowledged answers of the session:", answers, answers_max);
 }
 
 void sessions::remember(const codec::session_header& h, session_answer answer) {
@@ -325,8 +389,18 @@ void sessions::remember(const codec::session_header& h, session_answer answer) {
                   " bytes is not kept for a second time, at most " +
                   std::to_string(limits_.answer_bytes_max);
   }
-  records_.put(key_of("sa", h.client, h.sequence), encode_answer(answer));
-  r->sequences.push_back(h.sequence);
+  if (r->slots == 0) {
+    r->sequences.push_back(h.sequence);
+  } else {
+    if (r->filled == r->slots) {
+      double_slots(h.client, *r);
+    }
+    ++r->filled;
+    if (answer.text.size() > short_answer_bytes_max) {
+      r->to_erase = r->filled;
+    }
+  }
+  records_.put(key_of("sa", h.client, r->row_of(h.sequence)), encode_answer(answer));
 }
 
 }  // namespace troupe::persistence

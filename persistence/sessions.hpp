@@ -7,6 +7,11 @@
 // for order is rejected for now if its predecessor is neither stored nor acknowledged; everything
 // else is applied, once, and its answer stored until the client acknowledges it.
 //
+// A session has one of two forms, from its registration to its end. It either lists the sequences
+// of its answers, each of which is a new row, or keeps them in a ring of rows, its slots. Those are
+// overwritten in memory, so few of them reach the disk. A session with slots is always in order,
+// which makes its stored sequences consecutive.
+//
 // One object serves a whole batch. It reads the shared table and each session's record once, and
 // flush() writes them once. The stored bytes do not depend on where a batch ends.
 #pragma once
@@ -47,7 +52,7 @@ struct session_answer {
 /// Replicas must agree on them: not to be changed in a running cluster.
 struct session_limits {
   std::uint64_t sessions_max = 16'384;      ///< more are refused
-  std::uint64_t unacknowledged_max = 64;    ///< answers of one session; more are refused
+  std::uint64_t unacknowledged_max = 64;    ///< of a session without slots; more are refused
   std::uint64_t answer_bytes_max = 65'536;  ///< a longer answer is not kept
   std::uint64_t ttl_ms_min = 10'000;        ///< what is asked for is brought into these bounds
   std::uint64_t ttl_ms_max = 86'400'000;
@@ -89,9 +94,15 @@ class sessions {
     std::uint64_t used_ms = 0;             ///< on the log's clock
     std::uint64_t due_ms = 0;              ///< where it stands in the order of expiry
     std::uint64_t acked = 0;               ///< all below are forgotten
-    std::vector<std::uint64_t> sequences;  ///< whose answers are stored
+    std::vector<std::uint64_t> sequences;  ///< without slots: whose answers are stored
+    std::uint64_t slots = 0;               ///< 0, or a power of two
+    std::uint64_t filled = 0;              ///< so many sequences from `acked` on have their slot
+    std::uint64_t to_erase = 0;            ///< the first so many of those include all long answers
 
     [[nodiscard]] std::uint64_t expires_ms() const;
+    [[nodiscard]] bool has_answer(std::uint64_t sequence) const;
+    /// The number in the key of that sequence's answer.
+    [[nodiscard]] std::uint64_t row_of(std::uint64_t sequence) const;
   };
   [[nodiscard]] table read_table();
   void put(const table& t);
@@ -99,6 +110,7 @@ class sessions {
   /// Null for an unknown session. flush() stores the record with the caller's changes.
   [[nodiscard]] record* find(std::uint64_t client);
   void store(std::uint64_t client, const record& r);
+  void double_slots(std::uint64_t client, record& r);
   void forget_answers(std::uint64_t client, record& r, std::uint64_t below);
   void forget_session(std::uint64_t client, const record& r, table& t);
   void expire(table& t);

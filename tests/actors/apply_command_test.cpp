@@ -168,6 +168,33 @@ TEST_CASE("a rejection whose text looks like a stored code reaches the client as
   }
 }
 
+TEST_CASE("a session gets slots only from level 8, and keeps its form when the level rises") {
+  using namespace std::string_literals;
+  const auto level = GENERATE(codec::group_level::level_7, codec::group_level::level_8);
+  const auto asked = GENERATE(as<std::uint64_t>(), 0, codec::session_slots_max);
+  const bool has_slots = level == codec::group_level::level_8 && asked != 0;
+  replica r;
+  const auto opened = actors::apply_command(
+      {{raft::log_index{++r.last}, raft::term{1},
+        raft::bytes(codec::encode_session({.acked = asked}, ""))},
+       raft::entry_type::session,
+       level},
+      *r.write, [](const command&, persistence::state_batch&) { return reply::ok(); });
+  CHECK(opened.data == (has_slots ? "\0\0\0\0\0\0\4\0"s : ""s));
+
+  codec::session_header h{.client = 1, .sequence = 1, .acked = 1, .ttl_ms = 1};
+  r.level = level;
+  REQUIRE(r.apply_in_session(h) == "applied");
+  r.level = codec::group_level::level_8;
+  h.sequence = 2;
+  REQUIRE(r.apply_in_session(h) == "applied");
+  const auto one = "\0\0\0\0\0\0\0\1"s;
+  const auto two = "\0\0\0\0\0\0\0\2"s;
+  CHECK(r.write->own().get("ss" + one).value().substr(32) ==
+        (has_slots ? "\0\2\0\2\0\0"s : one + two));
+  CHECK(r.write->own().get("sa" + one + two).has_value() == !has_slots);
+}
+
 TEST_CASE("a batch writes a session's record only when it is committed") {
   const auto stored = std::make_shared<persistence::memory_state>();
   replica r;
@@ -202,6 +229,7 @@ TEST_CASE("sessions store the same bytes and replies wherever batches end") {
     codec::session_header h;
     if (newest.empty() || random() % 50 == 0) {
       newest.push_back({.client = index, .acked = 1, .ttl_ms = random() % 2});
+      if (random() % 2 == 0) h.acked = codec::session_slots_max;
     } else {
       auto& last = newest[newest.size() - 1 - random() % newest.size() % 4];
       if (last.sequence == 0 || random() % 4 != 0) ++last.sequence;

@@ -187,19 +187,19 @@ DEFECTS = [
         ("tests/simulation/applying.cpp", "  auto target = m.state.flushed().applied();\n",
          "  auto target = PLANTED ? m.state.now().applied() : m.state.flushed().applied();\n")]),
     Defect("session_answer_not_stored", "a session knows the command but not its answer", [
-        ("persistence/sessions.cpp",
-         "  records_.put(key_of(\"sa\", h.client, h.sequence), encode_answer(answer));\n",
-         "  if (PLANTED) answer.text = std::string(8, '\\0');\n"
-         "  records_.put(key_of(\"sa\", h.client, h.sequence), encode_answer(answer));\n")]),
+        ("persistence/sessions.cpp", "  const bool is_too_long =",
+         "  if (PLANTED) answer.text = std::string(8, '\\0');\n  const bool is_too_long =")]),
     Defect("retry_applied_twice", "a retry takes effect again", [
-        ("persistence/sessions.cpp", "  const bool is_stored =\n",
-         "  const bool is_stored = !PLANTED &&\n")]),
+        ("persistence/sessions.cpp", "  const bool is_stored =",
+         "  const bool is_stored = !PLANTED &&")]),
     Defect("acknowledged_applied_again", "a late command below what was acknowledged is applied", [
         ("persistence/sessions.cpp", "!is_stored && h.sequence >= r->acked &&",
          "!is_stored && (PLANTED || h.sequence >= r->acked) &&")]),
     Defect("session_out_of_order", "a command is applied before its predecessor", [
-        ("persistence/sessions.cpp", "h.ttl_ms == codec::session_in_order &&",
-         "!PLANTED && h.ttl_ms == codec::session_in_order &&")]),
+        ("persistence/sessions.cpp", "  if (is_ordered &&", "  if (!PLANTED && is_ordered &&")]),
+    Defect("slot_reused_too_early", "an answer overwrites one that is not acknowledged", [
+        ("persistence/sessions.cpp", "    if (r->filled == r->slots) {",
+         "    if (!PLANTED && r->filled == r->slots) {")]),
     Defect("sessions_end_by_one_clock", "a leader whose clock is ahead ends the sessions", [
         ("persistence/sessions.cpp",
          "  auto t = before;\n  t.clock = advanced(t.clock, rule_, term, h.stamp_ms);\n",

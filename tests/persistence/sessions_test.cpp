@@ -33,10 +33,13 @@ struct bare_group {
   time_rule rule = time_rule::greatest_stamp;
   term leads{1};
   std::uint64_t index = 0;
+  bool has_slots = false;
 
   std::uint64_t open(std::uint64_t now, std::uint64_t ttl_ms = ttl) {
     sessions known(records, limits, rule);
-    const auto a = known.open(opening(now, ttl_ms), log_index{++index}, leads);
+    auto h = opening(now, ttl_ms);
+    if (has_slots) h.acked = codec::session_slots_max;
+    const auto a = known.open(h, log_index{++index}, leads);
     known.flush();
     return a.how == outcome::applied ? a.index.value() : 0;
   }
@@ -179,6 +182,101 @@ TEST_CASE("sessions: an answer that is too long is not kept, and says so") {
   const auto refused = g.send({client, 3, 1, 0, 0}, "");
   CHECK(refused->how == outcome::refused);
   CHECK(refused->text.size() == 65'536);
+}
+
+// ---- reply slots -------------------------------------------------------------------------------
+
+TEST_CASE("sessions: the records of a session with slots (on disk: do not change)") {
+  using namespace std::string_literals;
+  const auto number = [](char low) { return std::string(7, '\0') + low; };
+  bare_group g;
+  g.has_slots = true;
+  const auto client = g.open(5, 0x1'0000);
+  const auto times = "\0\0\0\0\0\1\0\0"s + number(5) + "\0\0\0\0\0\1\0\5"s;
+  CHECK(g.records.get("ss" + number(1)) == times + number(1) + "\0\1\0\0\0\0"s);
+
+  const std::string long_text(257, 'x');
+  CHECK_FALSE(g.send({client, 3, 3, 5, 0}, "c"));
+  CHECK_FALSE(g.send({client, 4, 3, 5, 0}, long_text));
+  CHECK_FALSE(g.send({client, 5, 3, 5, 0}, "e"));
+  CHECK(g.records.get("ss" + number(1)) == times + number(3) + "\0\4\0\3\0\2"s);
+  const auto slot = [&](char n) { return g.records.get("sa" + number(1) + number(n)); };
+  CHECK(slot(3) == "\0"s + number(2) + number(1) + "c");
+  CHECK(slot(0) == "\0"s + number(3) + number(1) + long_text);
+  CHECK(slot(1) == "\0"s + number(4) + number(1) + "e");
+  CHECK_FALSE(slot(2));
+}
+
+TEST_CASE("sessions: slots are reused, and end with their session") {
+  const auto in_flight = GENERATE(as<std::uint64_t>(), 1, 32, 1024);
+  bare_group g;
+  g.has_slots = true;
+  const auto client = g.open(0);
+  for (std::uint64_t i = 1; i <= 3 * in_flight; ++i) {
+    const auto acked = i > in_flight ? i - in_flight + 1 : 1;
+    REQUIRE_FALSE(g.send({client, i, acked, 0, 0}, std::to_string(i)));
+    REQUIRE(g.send({client, acked, acked, 0, 0}, "again")->text == std::to_string(acked));
+  }
+  CHECK(g.stored("sa") == in_flight);
+  CHECK(g.send({client, 2 * in_flight, 1, 0, 0}, "again")->how == outcome::too_late);
+  CHECK(g.send({client, 1, 1, ttl + 1, 0}, "again")->how == outcome::expired);
+  CHECK(g.stored("ss") + g.stored("sa") + g.stored("se") == 0);
+}
+
+TEST_CASE("sessions: a long answer leaves its slot when it is acknowledged") {
+  bare_group g;
+  g.has_slots = true;
+  const auto client = g.open(0);
+  for (std::uint64_t i = 1; i <= 8; ++i) {
+    CHECK_FALSE(g.send({client, i, 1, 0, 0}, std::string(i <= 5 ? 257 : 256, 'x')));
+  }
+  CHECK(g.send({client, 5, 5, 0, 0}, "again")->text.size() == 257);
+  CHECK(g.stored("sa") == 4);
+  CHECK(g.send({client, 8, 8, 0, 0}, "again")->text.size() == 256);
+  CHECK(g.stored("sa") == 3);
+}
+
+TEST_CASE("sessions: one with slots keeps the order, and at most 1,024 unacknowledged answers") {
+  bare_group g;
+  g.has_slots = true;
+  const auto client = g.open(0);
+  CHECK(g.send({client, 2, 1, 0, 0}, "a")->reason == error_reason::out_of_order);
+  for (std::uint64_t i = 1; i <= 1024; ++i) {
+    REQUIRE_FALSE(g.send({client, i, 1, 0, 0}, "a"));
+  }
+  CHECK(g.send({client, 1025, 1, 0, 0}, "a")->how == outcome::limited);
+  CHECK_FALSE(g.send({client, 1025, 2, 0, 0}, "a"));
+  // What the slots still hold is no answer to the sequences that follow a gap.
+  CHECK_FALSE(g.send({client, UINT64_MAX - 1, UINT64_MAX - 1, 0, 0}, "b"));
+  CHECK_FALSE(g.send({client, UINT64_MAX, UINT64_MAX - 1, 0, 0}, "c"));
+  CHECK(g.send({client, UINT64_MAX, UINT64_MAX, 0, 0}, "again")->text == "c");
+}
+
+TEST_CASE("sessions: one with slots answers like an ordered one without") {
+  std::mt19937_64 chance(GENERATE(1U, 2U, 3U, 4U));
+  bare_group listed;
+  listed.limits.unacknowledged_max = codec::session_slots_max;
+  bare_group slotted;
+  slotted.has_slots = true;
+  session_header h{listed.open(0), 1, 1, 0, codec::session_in_order};
+  REQUIRE(slotted.open(0) == h.client);
+  std::uint64_t unsent = 1;
+  for (int step = 0; step < 3000; ++step) {
+    h.sequence = chance() % 3 == 0 ? 1 + chance() % (unsent + 2) : unsent;
+    if (chance() % 2 == 0) h.sequence = std::max(h.sequence, unsent - unsent / 16);
+    h.acked = chance() % 40 == 0 ? h.sequence - chance() % 8 % h.sequence : 1;
+    const auto text = std::to_string(step).append(chance() % 20 == 0 ? 300 : 0, ' ');
+    const auto expected = listed.send(h, text);
+    const auto found = slotted.send(h, text);
+    INFO("step " << step);
+    REQUIRE(found.has_value() == expected.has_value());
+    unsent = std::max({unsent, h.acked, found ? 0 : h.sequence + 1});
+    if (!found) continue;
+    REQUIRE(found->how == expected->how);
+    REQUIRE(found->text == expected->text);
+    REQUIRE(found->index == expected->index);
+  }
+  CHECK(unsent > 1000);
 }
 
 // ---- clocks that are wrong ---------------------------------------------------------------------

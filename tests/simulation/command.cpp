@@ -22,9 +22,10 @@ std::string bytes_of(const command& c) {
 }
 
 /// Up to here the client has done with its commands. It tells so a little late, so that a session
-/// holds several answers, and what was given up may still arrive and count.
+/// holds several answers, and what was given up may still arrive and count. A session with
+/// slots keeps the order, so it must acknowledge a predecessor that was given up.
 std::uint64_t acked_by(const command& c) {
-  return c.sequence - c.sequence % 3;
+  return has_reply_slots(c.client) ? c.sequence : c.sequence - c.sequence % 3;
 }
 
 }  // namespace

@@ -40,6 +40,11 @@ constexpr std::uint64_t session_of(std::uint32_t client) {
   return client + 1;
 }
 
+/// Half of the sessions have each stored form.
+constexpr bool has_reply_slots(std::uint32_t client) {
+  return client % 2 == 1;
+}
+
 /// As it is proposed.
 raft::bytes entry_of(const command& c);
 /// What a command's entry holds.

@@ -125,6 +125,7 @@ replicated_state::replicated_state(raft::snapshot_point begins)
   for (std::uint32_t client = 0; client < client_count_max; ++client) {
     codec::session_header h;
     h.ttl_ms = UINT64_MAX;  // a day: longer than any group goes on
+    h.acked = has_reply_slots(client) ? codec::session_slots_max : 0;
     all.open(h, raft::log_index{session_of(client)}, raft::term{});
   }
   all.flush();

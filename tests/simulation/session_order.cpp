@@ -21,10 +21,12 @@ class session_world {
       : chance_(seed),
         out_(out),
         fault_per_mille_(chance_.between(5, 200)),
-        ordered_from_(chance_.one_in(4) ? chance_.below(command_count) : 0) {}
+        ordered_from_(chance_.one_in(4) ? chance_.below(command_count) : 0),
+        has_slots_(ordered_from_ == 0 && !chance_.one_in(3)) {}
 
   void run() {
-    table_.open({}, raft::log_index{1}, raft::term{1});
+    table_.open({.acked = has_slots_ ? codec::session_slots_max : 0}, raft::log_index{1},
+                raft::term{1});
     submit();
     while (!events_.empty()) {
       const auto next = events_.extract(events_.begin());
@@ -56,6 +58,10 @@ class session_world {
   static result failure(error_code code, std::string message = {}) {
     return raft::unexpected(error{code, std::move(message), {}});
   }
+  /// It is also the reply. A long one is erased from its slot.
+  static std::string command_text(std::uint64_t sequence) {
+    return std::to_string(sequence).append(sequence % 29 == 0 ? 300 : 0, ' ');
+  }
   static void complete(const std::optional<window::completed>& c) {
     if (c) c->done(c->outcome);
   }
@@ -70,11 +76,11 @@ class session_world {
     const auto sequence = ++submitted_;
     const bool is_hasty = sequence < calm_from && chance_.one_in(8);
     const auto deadline = now_ + (is_hasty ? ms{chance_.below(6'000)} : patient);
-    window_.add(std::to_string(sequence), deadline, [=, this](const result& r) {
+    window_.add(command_text(sequence), deadline, [=, this](const result& r) {
       ++completed_;
       require(now_ <= deadline + 2 * one_way, "a command completes by its deadline");
       if (r) {
-        require(applied_.contains(sequence) && r->data.view() == std::to_string(sequence),
+        require(applied_.contains(sequence) && r->data.view() == command_text(sequence),
                 "a command that succeeded was applied, and has its own reply");
         return;
       }
@@ -156,7 +162,8 @@ class session_world {
   chance chance_;
   std::FILE* out_;
   std::uint32_t fault_per_mille_;
-  std::uint64_t ordered_from_;           ///< the group reaches level 5 after this many entries
+  std::uint64_t ordered_from_;  ///< the group reaches level 5 after this many entries
+  bool has_slots_;
   std::uint64_t unordered_through_ = 0;  ///< the last command submitted before that
   window::time_point now_;
   window::time_point leaderless_until_;
