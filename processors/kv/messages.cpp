@@ -151,6 +151,22 @@ outcome<event> decode_event(std::string_view bytes) {
   return decode_as(event_type, bytes);
 }
 
+outcome<std::vector<std::string_view>> keys_of_event(std::string_view bytes) {
+  auto r = event_type.open(bytes);
+  event_type.expect_tag(r);
+  r.integer("version");
+  std::vector<std::string_view> keys(r.array("changes", bytes.size()));
+  for (auto& key : keys) {
+    r.tuple("change", 4);
+    r.integer("change");
+    key = r.binary("key");
+    if (r.array("value", 1) != 0) r.binary("value");
+    r.integer("expires_ms");
+  }
+  if (r.ok()) return keys;
+  return raft::unexpected(error{error_code::invalid_argument, r.error().what, {}});
+}
+
 bool is_range(std::string_view bytes) {
   return starts_as(bytes, payload_kind::query, range_number);
 }

@@ -131,6 +131,8 @@ outcome<transaction_result> decode_transaction_result(std::string_view bytes);
 outcome<range> decode_range(std::string_view bytes);
 outcome<page> decode_page(std::string_view bytes);
 outcome<event> decode_event(std::string_view bytes);
+/// The key of each change. They point into `bytes`.
+outcome<std::vector<std::string_view>> keys_of_event(std::string_view bytes);
 
 // Whether the bytes start like such a message. They do not validate the rest.
 bool is_range(std::string_view bytes);

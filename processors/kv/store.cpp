@@ -11,8 +11,17 @@
 namespace troupe::processors::kv {
 namespace {
 
-reply poll_events(const state_view& view, durable::poll_query poll) {
-  const auto watched = std::exchange(poll.actor, store_address);
+/// The event without the changes of other keys.
+std::string watched_changes(const std::string& encoded, const watched_keys& watched) {
+  auto found = decode_event(encoded);
+  if (!found) throw std::runtime_error("an event is corrupt: " + found.error().message);
+  const auto removed = std::erase_if(
+      found->changes, [&watched](const change& one) { return !watched.contains(one.key); });
+  return removed == 0 ? encoded : encode(*found);
+}
+
+reply poll_events(const state_view& view, const durable::poll_query& poll, event_cache& events) {
+  const auto& watched = poll.actor;
   const bool is_key = watched.type == durable::key_watch;
   if (!is_key && watched.type != durable::prefix_watch) {
     return durable::failed_reply(error_code::invalid_argument,
@@ -29,18 +38,24 @@ reply poll_events(const state_view& view, durable::poll_query poll) {
   if (!is_recording(stored)) {
     return durable::failed_reply(error_code::no_leader, "the store records no events yet");
   }
-  const auto select = [&](std::string& value) {
-    // Most events of other keys need not be decoded.
-    if (value.find(watched.key) == std::string::npos) return false;
-    auto found = decode_event(value);
-    if (!found) throw std::runtime_error("an event is corrupt: " + found.error().message);
-    const auto removed = std::erase_if(found->changes, [&](const change& one) {
-      return is_key ? one.key != watched.key : !one.key.starts_with(watched.key);
-    });
-    if (removed != 0) value = encode(*found);
-    return !found->changes.empty();
+  const watched_keys keys{watched.key, is_key};
+  durable::poll_reply out{.cursor = stored.cursor};
+  if (!poll.after) return reply::ok(durable::encode_reply(out));
+  const auto from = std::max<std::uint64_t>(poll.after->event, 1);
+  out.is_expired =
+      !durable::is_in_history(view, stored, *poll.after) || from < durable::oldest_event(stored);
+  std::size_t bytes = 0;
+  const auto add = [&](std::uint64_t number, const std::string& encoded) {
+    auto after = stored.cursor;
+    after.event = number + 1;
+    out.events.push_back({watched_changes(encoded, keys), after});
+    bytes += out.events.back().value.size();
+    if (out.events.size() < poll.limit && bytes < durable::poll_bytes_max) return true;
+    out.cursor = after;
+    return false;
   };
-  return reply::ok(durable::encode_reply(durable::read_events(view, stored, poll, select)));
+  if (!out.is_expired) events.find(view, stored, from, keys, add);
+  return reply::ok(durable::encode_reply(out));
 }
 
 }  // namespace
@@ -107,7 +122,9 @@ reply store::query(std::string_view request, const state_view& view) const {
   if (!durable::operation_of(request)) return plain_.query(request, view);
   const auto sent = durable::decode_query(request);
   if (!sent) return durable::failed_reply(sent.error());
-  if (const auto* poll = std::get_if<durable::poll_query>(&*sent)) return poll_events(view, *poll);
+  if (const auto* poll = std::get_if<durable::poll_query>(&*sent)) {
+    return poll_events(view, *poll, events_);
+  }
   if (std::holds_alternative<durable::status_query>(*sent)) {
     return reply::ok(durable::encode_reply(load_store(view).status));
   }
@@ -133,6 +150,7 @@ void store::loaded(const state_view& view) {
   is_recording_ = is_recording(stored);
   has_timers_ = stored.status.timers != 0;
   uncommitted_.reset();
+  events_.invalidate();  // a snapshot may have replaced wrong data of the same epoch
   listener_.committed({.status = stored.status, .cursor = stored.cursor, .is_reloaded = true});
 }
 

@@ -8,6 +8,7 @@
 
 #include "durable/host/hosted_store.hpp"
 #include "durable/shard/storage/limits.hpp"
+#include "processors/kv/event_cache.hpp"
 #include "processors/kv/key_value.hpp"
 
 namespace troupe::processors::kv {
@@ -42,6 +43,7 @@ class store final : public processor, public never_blocks {
   bool is_recording_ = false;
   bool has_timers_ = false;
   std::optional<durable::store_commit> uncommitted_;
+  mutable event_cache events_;
 };
 
 }  // namespace troupe::processors::kv

@@ -86,6 +86,14 @@ TEST_CASE("under random faults, a watch sees each transaction whole, once and in
   const auto seed = GENERATE(1, 2, 3);
   CAPTURE(seed);
   rig r(seed);
+  std::vector<std::string> ttl_changes;  // of a second watcher, which shares the replicas' caches
+  const auto start = r.sim.await(r.client.current_cursor());
+  REQUIRE(start);
+  const auto ttl_watch =
+      r.client.watch_prefix("ttl/", *start, [&](const outcome<kv::event>& e, const cursor&) {
+        if (!e) return;
+        for (const auto& change : e->changes) ttl_changes.push_back(change.key);
+      });
   constexpr int rounds = 12;
   for (int i = 0; i < rounds; ++i) {
     const auto n = std::to_string(i);
@@ -115,6 +123,7 @@ TEST_CASE("under random faults, a watch sees each transaction whole, once and in
     for (const auto& change : changes) CHECK(++expiries[change.key] == 1);
   }
   CHECK(next == rounds);
+  CHECK(ttl_changes.size() == 2 * rounds);
   CHECK(expiries.size() == rounds);
   CHECK(r.sim.await(r.client.list({.prefix = "ttl/"}))->entries.empty());
 }

@@ -1,4 +1,6 @@
 #include <catch2/catch.hpp>
+#include <climits>
+#include <random>
 
 #include "codec/applied_level.hpp"
 #include "groups/index_margin.hpp"
@@ -33,6 +35,28 @@ class counting_batch final : public state_batch {
  private:
   state_batch& to_;
   int& reads_;
+};
+
+/// Counts the rows that it is asked for or visits. Its reads fail once `rows_max` is reached.
+class counting_view final : public state_view {
+ public:
+  explicit counting_view(const persistence::memory_state& of, int rows_max = INT_MAX)
+      : whole_(of.view()), rows_max_(rows_max) {}
+  [[nodiscard]] std::optional<std::string> get(std::string_view key) const override {
+    if (++rows > rows_max_) return std::nullopt;
+    return whole_->get(key);
+  }
+  void scan(std::string_view prefix, std::string_view from,
+            const persistence::key_visitor& visit) const override {
+    whole_->scan(prefix, from,
+                 [&](auto key, auto value) { return ++rows <= rows_max_ && visit(key, value); });
+  }
+
+  mutable int rows = 0;
+
+ private:
+  std::unique_ptr<state_view> whole_;
+  int rows_max_;
 };
 
 /// A store whose entries get the time `now_ms`.
@@ -96,13 +120,24 @@ struct rig : durable::store_listener {
     const auto replied = apply(durable::encode(durable::call_command{.name = "record"}));
     return durable::decode_reply<durable::call_reply>(replied.data)->cursor;
   }
+  /// Returns "more" if some of the events are left.
+  std::string forget(std::uint64_t before) {
+    durable::call_command call{.name = "forget"};
+    durable::append_number(call.message, before);
+    return durable::decode_reply<durable::call_reply>(apply(durable::encode(call)).data)->value;
+  }
   /// Such as "[+a=1 -b][!c]": puts, deletes and expiries, by event.
   [[nodiscard]] std::string events(const durable::event_cursor& after, const std::string& key = {},
                                    const std::string& type = "prefix") const {
-    const auto replied = store.query(
-        durable::encode(durable::poll_query{.actor = {type, key}, .after = after}), *state->view());
+    return text_of(poll(*state->view(), {.actor = {type, key}, .after = after}));
+  }
+  [[nodiscard]] durable::poll_reply poll(const state_view& view,
+                                         const durable::poll_query& query) const {
+    const auto replied = store.query(durable::encode(query), view);
     REQUIRE(replied.error.empty());
-    const auto polled = *durable::decode_reply<durable::poll_reply>(replied.data);
+    return *durable::decode_reply<durable::poll_reply>(replied.data);
+  }
+  static std::string text_of(const durable::poll_reply& polled) {
     std::string text = polled.is_expired ? "expired" : "";
     for (const auto& published : polled.events) {
       const auto event = *kv::decode_event(published.value);
@@ -262,6 +297,146 @@ TEST_CASE("a watch gets the effective changes of its keys, and small values") {
   r.apply(kv::encode(kv::erase{"a", {}}));
   CHECK(r.events(start, "a") == "[+a=1][+ab][-a]");
   CHECK(r.events(start, "a", "key") == "[+a=1][-a]");
+}
+
+TEST_CASE("a poll reads no event that another poll has read") {
+  rig r;
+  const auto start = r.record();
+  for (int i = 0; i < 1'200; ++i) r.put("k" + std::to_string(i % 600), std::to_string(i));
+  CHECK(r.events(start, "k1", "key") == "[+k1=1][+k1=601]");
+  r.put("k511", "new");
+  const counting_view view(*r.state);
+  CHECK(rig::text_of(r.poll(view, {.actor = {"key", "k511"}, .after = start})) ==
+        "[+k511=511][+k511=1111][+k511=new]");
+  CHECK(view.rows < 20);
+}
+
+TEST_CASE("a poll gets the events of its own view, also after a poll of a newer one") {
+  rig r({.event_bytes_max = 300});
+  const auto start = r.record();
+  r.put("a", "1");
+  r.put("a", "2");
+  const auto older = r.state->view();
+  const auto second = r.last_commit.cursor;
+  r.put("a", "3");
+  r.put("a", "4");
+  CHECK(r.events(start) == "expired");
+  CHECK(r.events(second) == "[+a=3][+a=4]");
+  CHECK(r.poll(*older, {.actor = {"key", "a"}, .after = second}).events.empty());
+  const auto polled = r.poll(*older, {.actor = {"key", "a"}, .after = start});
+  CHECK(rig::text_of(polled) == "[+a=1][+a=2]");
+  CHECK(polled.cursor == second);
+  CHECK(r.events(second) == "[+a=3][+a=4]");
+}
+
+TEST_CASE("a poll whose read fails does not change the events of later polls") {
+  rig r;
+  const auto start = r.record();
+  for (const auto* key : {"c", "b", "a", "d", "e", "f"}) r.put(key, "1");
+  const durable::poll_query query{.actor = {"key", "a"}, .after = start};
+  CHECK_THROWS(r.store.query(durable::encode(query), counting_view(*r.state, 5)));
+  CHECK(r.events(start, "a", "key") == "[+a=1]");
+  CHECK(r.events(start, "c", "key") == "[+c=1]");
+}
+
+TEST_CASE("a poll gets the events of a snapshot that has replaced wrong data") {
+  rig wrong;
+  rig right;
+  const auto start = wrong.record();
+  REQUIRE(right.record() == start);
+  wrong.put("a", "wrong");
+  right.put("a", "right");
+  CHECK(wrong.events(start) == "[+a=wrong]");
+  wrong.restore(right.state->keys());
+  CHECK(wrong.events(start) == "[+a=right]");
+}
+
+/// The changes of each event that a store has recorded.
+struct event_model {
+  [[nodiscard]] std::string text(std::uint64_t from, const kv::watched_keys& watched) const {
+    std::string all;
+    for (auto number = from; number <= puts.size(); ++number) {
+      std::string one;
+      for (const auto& put : puts[number - 1]) {
+        if (!watched.contains(put.key)) continue;
+        one += (one.empty() ? "[+" : " +") + put.key + '=' + put.value;
+      }
+      if (!one.empty()) all += one + ']';
+    }
+    return all;
+  }
+
+  std::vector<std::vector<step>> puts;
+};
+
+TEST_CASE("polls get what a model has, through an upgrade, rejections, restores and limits") {
+  const auto seed = GENERATE(1U, 2U);
+  CAPTURE(seed);
+  std::mt19937 generator(seed);
+  const auto below = [&](std::uint64_t end) -> std::uint64_t { return generator() % end; };
+  const auto any_put = [&] {
+    const auto key = std::to_string(below(30));
+    const auto size = below(20) == 0 ? 3'000 : below(100);
+    return step::put(key, std::string(size, static_cast<char>('a' + below(26))));
+  };
+  constexpr std::uint64_t bytes_max = 400U << 10U;
+  rig r({.event_bytes_max = bytes_max});
+  r.level = codec::group_level::level_7;
+  r.record();
+  event_model model;
+  std::uint64_t forgotten = 1;
+  const auto check_poll = [&] {
+    const auto view = r.state->view();
+    const auto status = r.store.query(durable::encode(durable::status_query{}), *view);
+    const auto kept = durable::decode_reply<durable::shard_status>(status.data)->events;
+    const auto oldest = model.puts.size() + 1 - kept.count;
+    REQUIRE(kept.bytes < bytes_max + 1'000);
+    REQUIRE((oldest == forgotten || (oldest > forgotten && kept.bytes > bytes_max - 10'000)));
+
+    const auto key = std::to_string(below(4));
+    const kv::watched_keys watched{key, below(2) == 0};
+    durable::poll_query query{.actor = {watched.is_key ? "key" : "prefix", key}, .limit = 50};
+    const auto end = r.poll(*view, query).cursor;
+    REQUIRE(end.event == model.puts.size() + 1);
+    query.after = end;
+    if (oldest > 1) {
+      query.after->event = oldest - 1;
+      REQUIRE(r.poll(*view, query).is_expired);
+    }
+    const auto from = below(4) == 0 ? oldest : oldest + below(kept.count + 1);
+    query.after->event = from;
+    std::string text;
+    while (query.after != end) {
+      const auto polled = r.poll(*view, query);
+      text += rig::text_of(polled);
+      query.after = polled.cursor;
+    }
+    REQUIRE((text == model.text(from, watched)));
+  };
+
+  for (int i = 1; i <= 3'000; ++i) {
+    if (i == 600) r.level = codec::newest_group_level;
+    if (i % 10 == 0) {
+      r.run({.then = model.puts.emplace_back(std::vector{any_put(), any_put(), any_put()})});
+    } else {
+      const auto put = model.puts.emplace_back(1, any_put()).front();
+      r.put(put.key, put.value);
+    }
+    if (i % 70 == 0) REQUIRE_FALSE(r.send({.then = {any_put(), step::get("")}}).success);
+    if (i % 100 == 0) check_poll();
+    if (i % 700 == 0) {
+      const auto backup = r.state->keys();
+      const auto before = r.last_commit.cursor;
+      r.put("1", "lost");
+      REQUIRE(r.events(before) == "[+1=lost]");
+      r.restore(backup);
+    }
+    if (i == 800 || i == 3'000) {
+      forgotten = i == 800 ? 100 : 2'900 + below(100);
+      REQUIRE(r.forget(forgotten).empty());
+      check_poll();
+    }
+  }
 }
 
 TEST_CASE("a cursor expires with the first event after it, whatever its key") {

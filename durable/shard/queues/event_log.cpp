@@ -31,9 +31,6 @@ void fields(auto& f, codec::is<event_index_record> auto& m) {
 
 namespace {
 
-/// A poll's reply ends with the event that exceeds this.
-constexpr std::size_t poll_bytes_max = std::size_t{1} << 20U;
-
 std::string event_key(const actor_address& actor, std::uint64_t number) {
   auto key = row_key(row_kind::event, actor);
   append_number(key, number);
@@ -55,10 +52,6 @@ bool has_erased_events(const state_view& view, const actor_address& actor, std::
               return false;
             });
   return is_found;
-}
-
-std::uint64_t oldest_event(const shard_record& shard) {
-  return shard.cursor.event - shard.status.events.count;
 }
 
 void drop_oldest_event(shard_write& w) {
@@ -142,8 +135,7 @@ bool drop_events_before(shard_write& w, std::uint64_t number) {
   return stop < end;
 }
 
-poll_reply read_events(const state_view& view, const shard_record& shard, const poll_query& query,
-                       const event_filter& select) {
+poll_reply read_events(const state_view& view, const shard_record& shard, const poll_query& query) {
   const auto owner = load_actor(view, shard, query.actor);
   poll_reply out{.cursor = shard.cursor, .revision = owner.revision};
   if (!query.after) return out;
@@ -158,7 +150,6 @@ poll_reply read_events(const state_view& view, const shard_record& shard, const 
   view.scan(prefix, start, [&](std::string_view key, std::string_view value) {
     auto event = decode_row<event_record>(value);
     newest_unread = std::min(newest_unread, event.previous);
-    if (select && !select(event.value)) return true;
     auto after = shard.cursor;
     after.event = persistence::read_big_endian<std::uint64_t>(key, prefix.size()) + 1;
     bytes += event.value.size();

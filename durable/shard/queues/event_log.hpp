@@ -2,8 +2,8 @@
 // an actor in order, or learns that its cursor has expired. Independent of what events mean.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <string>
 
 #include "durable/shard/storage/shard_write.hpp"
@@ -13,6 +13,14 @@ namespace troupe::durable {
 /// The start of the history, like the default cursor, and the same to an earlier release. But it
 /// gives no events of an actor that no longer exists, so it suits a key's next user.
 inline constexpr event_cursor start_of_living_actor{.event = 1};
+
+/// A poll's reply ends with the event that exceeds this.
+inline constexpr std::size_t poll_bytes_max = std::size_t{1} << 20U;
+
+/// The number of the oldest event that is left, or else of the next one.
+inline std::uint64_t oldest_event(const shard_record& shard) {
+  return shard.cursor.event - shard.status.events.count;
+}
 
 /// Whether history may have been lost since the shard's last entry: in a new term, or in a restore.
 bool starts_epoch(const shard_record& shard, const command& entry);
@@ -34,12 +42,8 @@ void erase_earlier_events(shard_write& w, const actor_address& actor, const acto
 /// Drops the events below this number, as many as one entry may. True if some are left.
 bool drop_events_before(shard_write& w, std::uint64_t number);
 
-/// May change an event's value. Returns false to leave the event out.
-using event_filter = std::function<bool(std::string& value)>;
-
 /// From the start of the history, events that were erased are no gap.
-poll_reply read_events(const state_view& view, const shard_record& shard, const poll_query& query,
-                       const event_filter& select = {});
+poll_reply read_events(const state_view& view, const shard_record& shard, const poll_query& query);
 
 /// False for a cursor from a history that a restore or rescue has lost.
 bool is_in_history(const state_view& view, const shard_record& shard, const event_cursor& cursor);
