@@ -1,29 +1,43 @@
 #include "troupe/session.hpp"
 
+#include <algorithm>
 #include <mutex>
 
 #include "actors/callback.hpp"
 #include "actors/deadline.hpp"
 #include "actors/result.hpp"
 #include "actors/watched_future.hpp"
+#include "codec/big_endian.hpp"
 #include "codec/session_codec.hpp"
 #include "groups/requests/session_window.hpp"
 #include "groups/requests/timed_backend.hpp"
 
 namespace troupe {
+namespace {
+
+/// `granted` is the reply to a registration; see codec::session_slots_max.
+std::size_t window_size_in(std::string_view granted) {
+  constexpr auto base = groups::session_window::base_size;
+  if (granted.size() != sizeof(std::uint64_t)) return base;
+  return std::clamp<std::size_t>(codec::load_big_endian<std::uint64_t>(granted.data()), base,
+                                 codec::session_slots_max);
+}
+
+}  // namespace
 
 /// Connects a session_window to the group's backend and timer. Both may call back at once or from
 /// another thread, so neither they nor a completion are called with the lock held.
 class session::internals : public std::enable_shared_from_this<internals> {
  public:
-  internals(group where, const codec::session_header& header)
+  internals(group where, const codec::session_header& header, std::size_t window_size)
       : where_(std::move(where)),
         clock_(groups::clock_of(*where_.backend())),
         id_(header.client),
-        window_(header) {}
+        window_(header, window_size) {}
 
   [[nodiscard]] std::uint64_t id() const { return id_; }
   [[nodiscard]] const group& where() const { return where_; }
+  [[nodiscard]] std::size_t commands_max() const { return window_.size(); }
 
   void propose(std::string_view command, std::chrono::milliseconds timeout,
                std::optional<raft::term> expected_term, completion done) {
@@ -31,10 +45,10 @@ class session::internals : public std::enable_shared_from_this<internals> {
     std::unique_lock lock(guard_);
     if (window_.is_full()) {
       lock.unlock();
-      return done(raft::unexpected(error{
-          error_code::overloaded,
-          "a session has at most " + std::to_string(window::commands_max) + " pending commands",
-          {}}));
+      return done(raft::unexpected(
+          error{error_code::overloaded,
+                "a session has at most " + std::to_string(commands_max()) + " pending commands",
+                {}}));
     }
     window_.add(command, deadline_after(now, timeout), std::move(done), expected_term);
     drain(lock, now);
@@ -104,9 +118,9 @@ void session::open(group where, const session_options& options, std::function<vo
     if (!r) return done(raft::unexpected(r.error()));
     const codec::session_header commands{.client = r->index.value(),
                                          .ttl_ms = codec::session_in_order};
-    done(session(std::make_shared<internals>(where, commands)));
+    done(session(std::make_shared<internals>(where, commands, window_size_in(r->data.view()))));
   };
-  std::make_shared<internals>(std::move(where), h)
+  std::make_shared<internals>(std::move(where), h, 1)
       ->propose({}, options.timeout, std::nullopt, std::move(answered));
 }
 
@@ -132,6 +146,10 @@ const group& session::target() const {
 
 std::uint64_t session::id() const {
   return internals_->id();
+}
+
+std::size_t session::commands_max() const {
+  return internals_->commands_max();
 }
 
 }  // namespace troupe

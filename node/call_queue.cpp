@@ -51,7 +51,7 @@ void call_queue::advance() {
 }
 
 bool call_queue::may_start(kind next) const {
-  return next == kind::command ? queries_ == 0 && commands_ < commands_at_once_ : commands_ == 0;
+  return next == kind::command ? queries_ == 0 && has_room_(commands_) : commands_ == 0;
 }
 
 }  // namespace troupe

@@ -11,6 +11,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <utility>
 
 #include "actors/caf.hpp"
 #include "troupe/error.hpp"
@@ -39,8 +40,11 @@ class call_queue {
     std::function<void(std::chrono::milliseconds, caf::response_promise)> start;
   };
 
-  call_queue(const caf::actor_clock& time, std::size_t commands_at_once)
-      : time_(time), commands_at_once_(commands_at_once) {}
+  /// Whether a command may start while so many are in flight. It must be true for 0.
+  using room_check = std::function<bool(std::size_t commands)>;
+
+  call_queue(const caf::actor_clock& time, room_check has_room)
+      : time_(time), has_room_(std::move(has_room)) {}
 
   void add(call next);
   /// Notes the result of a started call. It starts nothing, so `start` may call it.
@@ -57,7 +61,7 @@ class call_queue {
   [[nodiscard]] bool may_start(kind next) const;
 
   const caf::actor_clock& time_;
-  std::size_t commands_at_once_;
+  room_check has_room_;
   std::deque<waiting_call> waiting_;
   std::size_t waiting_bytes_ = 0;
   std::size_t commands_ = 0;  ///< in flight

@@ -4,7 +4,6 @@
 #include <optional>
 #include <utility>
 
-#include "groups/requests/session_window.hpp"
 #include "node/session_sender.hpp"
 
 namespace troupe {
@@ -24,7 +23,8 @@ class group_handle_state {
   group_handle_state(caf::abstract_actor& handle, group to, std::optional<session> given)
       : to_(std::move(to)),
         pending_(handle),
-        queue_(handle.home_system().clock(), groups::session_window::commands_max),
+        queue_(handle.home_system().clock(),
+               [this](std::size_t commands) { return commands_.has_room(commands); }),
         commands_(to_, std::move(given), pending_, [this](caf::response_promise& asked, result r) {
           respond(kind::command, asked, std::move(r));
         }) {}

@@ -12,6 +12,11 @@
 namespace troupe {
 namespace {
 
+// Beyond the base size of a window, commands only wait in the group, where their timeouts run and
+// its limits reject them. So the window grows only for commands that are small and quick.
+constexpr std::size_t grown_window_bytes_max = 4U << 20U;
+constexpr std::chrono::milliseconds quick_command_max{50};
+
 result unsent(error_code code, std::string why) {
   return raft::unexpected(error{code, std::move(why), {}});
 }
@@ -31,11 +36,19 @@ session_sender::session_sender(group to, std::optional<session> given, pending_c
       pending_(pending),
       respond_(std::move(respond)) {}
 
+bool session_sender::has_room(std::size_t commands) const {
+  return commands < groups::session_window::base_size ||
+         (commands < proven_room_ && bytes_ < grown_window_bytes_max);
+}
+
 void session_sender::add(group_command sent, clock::time_point arrived,
                          caf::response_promise promise) {
-  const auto deadline = deadline_after(time_now(), sent.options.timeout);
+  const auto now = time_now();
+  const auto deadline = deadline_after(now, sent.options.timeout);
   const bool goes_alone = pool_ && !fits_into_session(sent.data);
-  window_.push_back({std::move(sent), arrived, deadline, std::move(promise), goes_alone});
+  bytes_ += sent.data.size();
+  window_.push_back({std::move(sent), arrived, now, deadline, window_.size() + 1,
+                     std::move(promise), goes_alone});
   advance();
 }
 
@@ -47,7 +60,7 @@ void session_sender::advance() {
   while (true) {
     for (; !window_.empty() && window_.front().is_finished; ++first_) window_.pop_front();
     next_ = std::max(next_, first_);
-    const auto sendable = std::min(window_.size(), groups::session_window::commands_max);
+    const auto sendable = std::min(window_.size(), session_ ? session_->commands_max() : 1);
     if (is_exclusive_ || next_ - first_ >= sendable || !try_next(at(next_))) break;
     ++next_;
   }
@@ -121,9 +134,18 @@ void session_sender::on_result(std::uint64_t number, result r) {
   if (r) {
     last_applied_ = std::max(last_applied_, number);
     last_contact_ = time_now();
+    adjust_room(at(number), last_contact_);
   }
   finish(at(number), std::move(r));
   advance();
+}
+
+/// Like TCP's slow start, it doubles with each round trip until one takes too long.
+void session_sender::adjust_room(const pending_command& applied, clock::time_point now) {
+  const bool is_quick = session_ && now - applied.added <= quick_command_max;
+  proven_room_ =
+      is_quick ? std::min(std::max(proven_room_, 2 * applied.position), session_->commands_max())
+               : 0;
 }
 
 void session_sender::replace_session() {
@@ -145,7 +167,7 @@ void session_sender::replace_session() {
 
 void session_sender::finish(pending_command& ended, result r) {
   ended.is_finished = true;
-  ended.sent.data = {};
+  bytes_ -= std::exchange(ended.sent.data, {}).size();
   respond_(ended.promise, std::move(r));
 }
 

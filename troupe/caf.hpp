@@ -344,7 +344,9 @@ struct caf_handle_of<Actor, list<Messages...>> {
     call_queue queue;  ///< one command at a time: an app has no sessions, which would order several
 
     state(caf::abstract_actor& handle, ref<Actor> target)
-        : pending(handle), to(std::move(target)), queue(handle.home_system().clock(), 1) {}
+        : pending(handle),
+          to(std::move(target)),
+          queue(handle.home_system().clock(), [](std::size_t commands) { return commands == 0; }) {}
 
     template <class Message>
     void add(const Message& message, std::chrono::milliseconds timeout,

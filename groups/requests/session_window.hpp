@@ -23,8 +23,8 @@ namespace troupe::groups {
 class session_window {
  public:
   using time_point = std::chrono::steady_clock::time_point;
-  /// Counted from the oldest pending command, because the group stores every reply after it.
-  static constexpr std::size_t commands_max = 64;
+  /// The size that every group allows. A session with reply slots may have a larger one.
+  static constexpr std::size_t base_size = 64;
 
   /// Propose `entry`, and pass its result to on_result().
   struct attempt {
@@ -47,9 +47,12 @@ class session_window {
   };
 
   /// Every entry gets `header`, with `sequence` and `acked` filled in unless it is a registration.
-  explicit session_window(const codec::session_header& header) : header_(header) {}
+  /// `size` counts from the oldest pending command, because the group stores every reply after it.
+  session_window(const codec::session_header& header, std::size_t size)
+      : header_(header), size_(size) {}
 
-  [[nodiscard]] bool is_full() const { return commands_.size() >= commands_max; }
+  [[nodiscard]] std::size_t size() const { return size_; }
+  [[nodiscard]] bool is_full() const { return commands_.size() >= size_; }
   /// The window must not be full.
   void add(std::string_view command, time_point deadline, completion done,
            std::optional<raft::term> expected_term = std::nullopt);
@@ -89,6 +92,7 @@ class session_window {
   completed finish(pending& command, result r);
 
   codec::session_header header_;
+  const std::size_t size_;
   std::deque<pending> commands_;  ///< consecutive sequences; the first is never finished
   std::uint64_t oldest_ = 1;      ///< the sequence of the first
   std::uint64_t unsent_ = 1;      ///< all below are sent or finished, and need no action

@@ -6,6 +6,7 @@
 #include "codec/frame.hpp"
 #include "codec/session_codec.hpp"
 #include "codec/session_errors.hpp"
+#include "groups/requests/timed_backend.hpp"
 #include "troupe/caf.hpp"
 
 namespace group_handle_test {
@@ -120,6 +121,53 @@ struct faked : sender {
   group target;
   group_actor_handle handle = spawn_group_actor_handle(system, target);
 };
+
+/// A group in virtual time, which holds every command until the test completes it.
+struct holding_group : group_backend, groups::backend_clock {
+  void propose(const std::string& /*group*/, shared_bytes entry, const propose_options& /*options*/,
+               completion done) override {
+    if (codec::decode_session(entry)->header.client != 0) return held.push_back(std::move(done));
+    done(response{shared_bytes(granted), raft::log_index{1}, {}});
+  }
+  void query(const std::string& /*group*/, shared_bytes /*request*/,
+             const query_options& /*options*/, completion /*done*/) override {}
+  [[nodiscard]] time_point time_now() const override { return now; }
+  void run_after(std::chrono::milliseconds /*pause*/,
+                 std::function<void()> /*task*/) const override {}
+
+  std::string granted = std::string("\0\0\0\0\0\0\4\0", 8);
+  std::vector<completion> held;
+  time_point now;
+};
+
+using counts = std::vector<std::size_t>;
+
+/// Sends the commands at once. Returns how many were in flight in each round trip, all of which
+/// take no time, except for `slow_round`.
+counts rounds_of(const std::shared_ptr<holding_group>& to, std::size_t commands, std::size_t bytes,
+                 std::optional<std::size_t> slow_round = {}) {
+  sender s;
+  const auto handle =
+      spawn_ordered_group_handle(s.system, session::open(group("orders", to)).get().value());
+  const group_command command{shared_bytes(std::string(bytes, 'x')), {.timeout = patience}};
+  for (std::size_t i = 0; i < commands; ++i) caf::anon_send(handle, command);
+  counts rounds;
+  while (rounds.empty() || rounds.back() > 0) {
+    const auto is_over = std::make_shared<std::promise<void>>();
+    // In the handle, behind the completions of the round before.
+    const auto complete_all = [&, is_over] {
+      if (rounds.size() == slow_round) to->now += 1s;
+      rounds.push_back(to->held.size());
+      for (const auto& done : std::exchange(to->held, {})) done(response{});
+      is_over->set_value();
+    };
+    auto ended = is_over->get_future();
+    caf::anon_send(handle, call_finished{complete_all});
+    ended.wait();
+  }
+  rounds.pop_back();
+  return rounds;
+}
 
 using texts = std::vector<std::string>;
 
@@ -270,6 +318,16 @@ TEST_CASE("the commands that wait for an unavailable group time out together") {
   const auto start = std::chrono::steady_clock::now();
   CHECK(f.results() == texts(count, "no_leader"));
   CHECK(std::chrono::steady_clock::now() - start < patience);  // one by one they take 140 s
+}
+
+TEST_CASE("a group handle has more commands in flight while they are small and quick") {
+  const auto to = std::make_shared<holding_group>();
+  CHECK(rounds_of(to, 3'100, 1) == counts{64, 128, 256, 512, 1024, 1024, 92});
+  CHECK(rounds_of(to, 700, 1, 2) == counts{64, 128, 256, 64, 128, 60});
+  CHECK(rounds_of(to, 400, 32U << 10U) == counts{64, 128, 128, 80});
+  CHECK(rounds_of(to, 150, 128U << 10U) == counts{64, 64, 22});
+  to->granted.clear();  // as below level 8
+  CHECK(rounds_of(to, 150, 1) == counts{64, 64, 22});
 }
 
 TEST_CASE("an error keeps its reason as a CAF error") {

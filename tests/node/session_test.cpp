@@ -151,6 +151,19 @@ TEST_CASE("after a lost attempt, no later error claims that the command was not 
         "refused");
 }
 
+TEST_CASE("a session has as many commands in flight as its group has granted") {
+  const picky_cluster c;
+  const auto granted = session::open(c.remote->group("picky"), {.timeout = patience}).get();
+  REQUIRE(granted);
+  REQUIRE(granted->commands_max() == 1024);
+  std::vector<std::future<result>> replies(1024);
+  for (auto& one : replies) one = granted->propose("#1", {.timeout = patience});
+  for (auto& one : replies) REQUIRE(outcome_of(std::move(one)) == "x");
+
+  // It replies to the registration like a group below level 8.
+  CHECK(scripted_session({error_code::ok}).opened->commands_max() == 64);
+}
+
 TEST_CASE("a permission that ends after a lost attempt leaves the outcome unknown") {
   struct revoking_backend : scripted_backend {
     using scripted_backend::scripted_backend;

@@ -21,8 +21,10 @@ class session_world {
       : chance_(seed),
         out_(out),
         fault_per_mille_(chance_.between(5, 200)),
-        ordered_from_(chance_.one_in(4) ? chance_.below(command_count) : 0),
-        has_slots_(ordered_from_ == 0 && !chance_.one_in(3)) {}
+        ordered_from_(chance_.one_in(4) ? chance_.below(2 * calm_from) : 0),
+        has_slots_(ordered_from_ == 0 && !chance_.one_in(3)),
+        window_({.client = 1, .ttl_ms = codec::session_in_order},
+                has_slots_ && chance_.one_in(4) ? codec::session_slots_max : window::base_size) {}
 
   void run() {
     table_.open({.acked = has_slots_ ? codec::session_slots_max : 0}, raft::log_index{1},
@@ -37,7 +39,7 @@ class session_world {
       }
       require(now_ < window::time_point{} + patient, "a failed command blocks no later one");
     }
-    require(completed_ == command_count, "every command of a session completes");
+    require(completed_ == command_count(), "every command of a session completes");
     for (const auto sequence : not_applied_) {
       require(!applied_.contains(sequence), "a command reported as failed is never applied");
     }
@@ -50,8 +52,8 @@ class session_world {
 
   /// Faults end when this command is submitted. The pipeline has recovered two windows later.
   static constexpr std::uint64_t calm_from = 150;
-  static constexpr std::uint64_t recovered_from = calm_from + 2 * window::commands_max;
-  static constexpr std::uint64_t command_count = recovered_from + 20;
+  [[nodiscard]] std::uint64_t recovered_from() const { return calm_from + 2 * window_.size(); }
+  [[nodiscard]] std::uint64_t command_count() const { return recovered_from() + 20; }
   static constexpr ms patient{3'600'000};
   static constexpr ms one_way{5};
 
@@ -70,7 +72,7 @@ class session_world {
   }
 
   void submit() {
-    if (submitted_ == command_count) return;
+    if (submitted_ == command_count()) return;
     after(ms{window_.is_full() ? 50 : chance_.below(3)}, [this] { submit(); });
     if (window_.is_full()) return;
     const auto sequence = ++submitted_;
@@ -94,7 +96,7 @@ class session_world {
   }
 
   void perform(const window::attempt& a) {
-    if (a.sequence >= recovered_from) {
+    if (a.sequence >= recovered_from()) {
       require(a.sequence > newest_sent_, "without faults, a command is sent once");
       require(a.sequence == submitted_, "without faults, a command does not wait for earlier ones");
     }
@@ -168,7 +170,7 @@ class session_world {
   window::time_point now_;
   window::time_point leaderless_until_;
   std::multimap<window::time_point, std::function<void()>> events_;
-  window window_{{.client = 1, .ttl_ms = codec::session_in_order}};
+  window window_;
   persistence::memory_space empty_;
   persistence::memory_batch records_{empty_};
   persistence::sessions table_{records_};
