@@ -125,6 +125,8 @@ enum class feature : std::uint8_t {
   turn_times = 8,
   /// An app can have a group for each tenant, in place of hashed shards.
   tenant_apps = 8,
+  /// The key-value store keeps its events in pages, and their state in a row of its own.
+  event_pages = 8,
 
   // ---- workers ----------------------------------------------------------------------------------
   /// A worker app keeps its earlier versions and who declared them, and an operator can go back.

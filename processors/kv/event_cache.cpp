@@ -13,12 +13,13 @@ namespace {
 constexpr std::uint64_t block_events = 512;
 
 /// Some consecutive events, starting with the number `from`.
-std::vector<std::string> read_stored(const state_view& view, const durable::shard_record& stored,
+std::vector<std::string> read_stored(const state_view& view, const store_record& stored,
                                      std::uint64_t from, std::uint64_t stop) {
-  auto after = stored.cursor;
+  if (from > stored.shard.last_orphan_event) return read_paged(view, stored, from);
+  auto after = stored.shard.cursor;
   after.event = from;
   auto polled = durable::read_events(
-      view, stored,
+      view, stored.shard,
       {.actor = store_address, .after = after, .limit = static_cast<std::uint32_t>(stop - from)});
   std::vector<std::string> found;
   for (auto& one : polled.events) found.push_back(std::move(one.value));
@@ -27,7 +28,7 @@ std::vector<std::string> read_stored(const state_view& view, const durable::shar
 
 }  // namespace
 
-void event_cache::block::extend(const state_view& view, const durable::shard_record& stored,
+void event_cache::block::extend(const state_view& view, const store_record& stored,
                                 std::uint64_t stop) {
   const auto sorted = std::ssize(keys);
   while (end() < stop) {
@@ -75,18 +76,19 @@ void event_cache::drop_outdated(const durable::shard_record& stored) {
   for (; front.first < oldest; ++front.first) front.events.pop_front();
 }
 
-void event_cache::find(const state_view& view, const durable::shard_record& stored,
-                       std::uint64_t from, const watched_keys& watched, const visitor& visit) {
+void event_cache::find(const state_view& view, const store_record& stored, std::uint64_t from,
+                       const watched_keys& watched, const visitor& visit) {
+  const auto& shard = stored.shard;
   const std::lock_guard lock(mutex_);
-  drop_outdated(stored);
-  while (from < stored.cursor.event) {
+  drop_outdated(shard);
+  while (from < shard.cursor.event) {
     const auto start = from - from % block_events;
-    const auto stop = std::min(start + block_events, stored.cursor.event);
+    const auto stop = std::min(start + block_events, shard.cursor.event);
     auto& current = blocks_[start];
     try {
       // This view may have events that a newer one has dropped.
       if (current.events.empty() || from < current.first) {
-        current = {.first = std::max(start, durable::oldest_event(stored))};
+        current = {.first = std::max(start, durable::oldest_event(shard))};
       }
       current.extend(view, stored, stop);
     } catch (...) {

@@ -16,7 +16,7 @@
 #include <utility>
 #include <vector>
 
-#include "durable/shard/storage/rows.hpp"
+#include "processors/kv/event_pages.hpp"
 
 namespace troupe::processors::kv {
 
@@ -37,7 +37,7 @@ class event_cache {
   /// Visits, in order, the events of `view` from the number `from` on that change a watched key.
   /// `stored` is from `view`, and still has that event. Throws std::runtime_error if a row is
   /// missing or corrupt. Blocks, on the disk and on other polls.
-  void find(const state_view& view, const durable::shard_record& stored, std::uint64_t from,
+  void find(const state_view& view, const store_record& stored, std::uint64_t from,
             const watched_keys& watched, const visitor& visit);
   /// Does not block: the next find() starts over.
   void invalidate() { is_invalid_ = true; }
@@ -52,7 +52,7 @@ class event_cache {
     std::vector<std::pair<std::string_view, std::uint64_t>> keys{};
 
     [[nodiscard]] std::uint64_t end() const { return first + events.size(); }
-    void extend(const state_view& view, const durable::shard_record& stored, std::uint64_t stop);
+    void extend(const state_view& view, const store_record& stored, std::uint64_t stop);
     /// Ascending, and within [from, stop).
     [[nodiscard]] std::vector<std::uint64_t> numbers_of(const watched_keys& watched,
                                                         std::uint64_t from,

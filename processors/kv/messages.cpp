@@ -128,7 +128,12 @@ std::string encode(const page& result) {
 }
 
 std::string encode(const event& recorded) {
-  return event_type.encode(recorded);
+  constexpr std::size_t header_bytes_max = 24;
+  auto bytes = header_bytes_max;
+  for (const auto& one : recorded.changes) {
+    bytes += header_bytes_max + one.key.size() + (one.value ? one.value->size() : 0);
+  }
+  return event_type.encode(recorded, bytes);
 }
 
 outcome<transaction> decode_transaction(std::string_view bytes) {

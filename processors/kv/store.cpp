@@ -34,19 +34,20 @@ reply poll_events(const state_view& view, const durable::poll_query& poll, event
                                      std::to_string(key_bytes_max));
   }
   const auto stored = load_store(view);
+  const auto& shard = stored.shard;
   // The host starts the recording before it sends a poll, so a restore has just stopped it.
-  if (!is_recording(stored)) {
+  if (!is_recording(shard.cursor)) {
     return durable::failed_reply(error_code::no_leader, "the store records no events yet");
   }
   const watched_keys keys{watched.key, is_key};
-  durable::poll_reply out{.cursor = stored.cursor};
+  durable::poll_reply out{.cursor = shard.cursor};
   if (!poll.after) return reply::ok(durable::encode_reply(out));
   const auto from = std::max<std::uint64_t>(poll.after->event, 1);
   out.is_expired =
-      !durable::is_in_history(view, stored, *poll.after) || from < durable::oldest_event(stored);
+      !durable::is_in_history(view, shard, *poll.after) || from < durable::oldest_event(shard);
   std::size_t bytes = 0;
   const auto add = [&](std::uint64_t number, const std::string& encoded) {
-    auto after = stored.cursor;
+    auto after = shard.cursor;
     after.event = number + 1;
     out.events.push_back({watched_changes(encoded, keys), after});
     bytes += out.events.back().value.size();
@@ -74,7 +75,7 @@ reply store::apply(const troupe::command& entry, state_batch& batch) {
     }
   }
   auto replied = plain_.apply(entry, batch);
-  if (replied.success && (is_recording_ || (has_timers_ && is_erase(entry.data.view())))) {
+  if (replied.success && (is_recording_ || (status_.timers != 0 && is_erase(entry.data.view())))) {
     after_plain(entry, replied, batch);
   }
   return replied;
@@ -109,12 +110,10 @@ void store::after_plain(const troupe::command& entry, const reply& replied, stat
 
 void store::remember(store_write& finished) {
   if (!finished.has_written()) return;
-  const auto& stored = finished.record();
-  is_recording_ = is_recording(stored);
-  has_timers_ = stored.status.timers != 0;
+  is_recording_ = is_recording(finished.cursor());
+  if (const auto* const changed = finished.status()) status_ = *changed;
   if (!uncommitted_) uncommitted_.emplace();
-  uncommitted_->status = stored.status;
-  uncommitted_->cursor = stored.cursor;
+  uncommitted_->cursor = finished.cursor();
   for (auto& one : finished.recorded().changes) uncommitted_->keys.push_back(std::move(one.key));
 }
 
@@ -126,7 +125,7 @@ reply store::query(std::string_view request, const state_view& view) const {
     return poll_events(view, *poll, events_);
   }
   if (std::holds_alternative<durable::status_query>(*sent)) {
-    return reply::ok(durable::encode_reply(load_store(view).status));
+    return reply::ok(durable::encode_reply(load_store(view).shard.status));
   }
   const auto* const read = std::get_if<durable::actor_query>(&*sent);
   if (read == nullptr || read->actor != store_address || !is_range(read->message)) {
@@ -146,16 +145,19 @@ bool store::query_may_scan(std::string_view request) const {
 }
 
 void store::loaded(const state_view& view) {
-  const auto stored = load_store(view);
-  is_recording_ = is_recording(stored);
-  has_timers_ = stored.status.timers != 0;
+  const auto stored = load_store(view).shard;
+  is_recording_ = is_recording(stored.cursor);
+  status_ = stored.status;
   uncommitted_.reset();
   events_.invalidate();  // a snapshot may have replaced wrong data of the same epoch
   listener_.committed({.status = stored.status, .cursor = stored.cursor, .is_reloaded = true});
 }
 
 void store::committed() {
-  if (const auto done = std::exchange(uncommitted_, std::nullopt)) listener_.committed(*done);
+  auto done = std::exchange(uncommitted_, std::nullopt);
+  if (!done) return;
+  done->status = status_;
+  listener_.committed(*done);
 }
 
 }  // namespace troupe::processors::kv

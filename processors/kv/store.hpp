@@ -39,9 +39,9 @@ class store final : public processor, public never_blocks {
   durable::store_listener& listener_;
   const durable::shard_limits limits_;
   key_value plain_;
-  /// As of the last entry. They only save plain commands a read of the shard row.
+  /// As of the last entry. They save plain commands a read of the shard row.
   bool is_recording_ = false;
-  bool has_timers_ = false;
+  durable::shard_status status_;  ///< a plain put may leave its count of events behind
   std::optional<durable::store_commit> uncommitted_;
   mutable event_cache events_;
 };

@@ -48,20 +48,28 @@ raft::unexpected<error> exceeds(std::string_view what, std::uint64_t limit) {
 
 }  // namespace
 
-durable::shard_record load_store(const state_view& view) {
-  auto store = durable::load_shard(view);
-  store.status.schema_version = store.status.version;
-  return store;
+store_record load_store(const state_view& view) {
+  store_record stored{durable::load_shard(view)};
+  stored.shard.status.schema_version = stored.shard.status.version;
+  if (is_recording(stored.shard.cursor)) stored.open_page = read_head(view, stored.shard);
+  return stored;
 }
 
 store_write::store_write(const troupe::command& entry, state_batch& batch,
                          const durable::shard_limits& limits)
-    : entry_(entry), w_{batch, limits, load_store(batch)}, event_{entry.index} {
+    : entry_(entry), w_{batch, limits, {}}, event_{entry.index} {}
+
+void store_write::load() {
+  auto stored = load_store(w_.batch);
+  w_.record = std::move(stored.shard);
+  open_page_ = stored.open_page;
+  has_shard_row_ = true;
   ++w_.record.status.position;
   w_.mode = durable::shard_mode::of(w_.record.status.level, false, false);
 }
 
 reply store_write::run(const durable::stamped_command& sent) {
+  load();
   // Not the highest stamp, as in an app: nothing here needs a time that never goes back, so a clock
   // that was wrong and is corrected needs no reset.
   w_.record.status.now_ms = sent.stamp.time_ms;
@@ -94,11 +102,13 @@ reply store_write::call(const durable::call_command& sent) {
 
   durable::call_reply response{.position = w_.record.status.position};
   if (starts_recording) {
-    if (!is_recording(w_.record)) begin_epoch();
+    if (!is_recording(cursor())) begin_epoch();
     response.cursor = w_.record.cursor;
   } else if (forgets) {
     const auto before = persistence::read_big_endian<std::uint64_t>(sent.message, 0);
-    if (durable::drop_events_before(w_, before)) response.value = "more";
+    const bool has_more = open_page_ ? drop_paged_before(w_, *open_page_, before)
+                                     : durable::drop_events_before(w_, before);
+    if (has_more) response.value = "more";
     response.cursor = w_.record.cursor;
   } else {
     const auto wanted = decode_transaction(sent.message);
@@ -174,15 +184,18 @@ reply store_write::tick() {
 }
 
 void store_write::after_put(const put& written) {
-  if (!is_recording(w_.record)) return;
+  open_page_ = read_head(w_.batch, w_.record);
+  if (!open_page_) load();
+  if (!is_recording(cursor())) return;
   note(change_kind::put, written.key, written.value);
   finish();
 }
 
 void store_write::after_erase(std::string_view key) {
+  load();
   const auto timers = w_.record.status.timers;
   cancel_timer(key);
-  if (!is_recording(w_.record) && timers == w_.record.status.timers) return;
+  if (!is_recording(cursor()) && timers == w_.record.status.timers) return;
   note(change_kind::erase, key);
   finish();
 }
@@ -202,7 +215,7 @@ void store_write::cancel_timer(std::string_view key) {
 
 void store_write::note(change_kind kind, std::string_view key, std::string_view value,
                        std::uint64_t expires_ms) {
-  if (!is_recording(w_.record)) return;
+  if (!is_recording(cursor())) return;
   auto& added = event_.changes.emplace_back(change{kind, std::string(key), {}, expires_ms});
   if (kind == change_kind::put && value.size() <= event_value_bytes_max) added.value = value;
 }
@@ -221,6 +234,11 @@ void store_write::begin_epoch() {
 void store_write::record_event() {
   if (durable::starts_epoch(w_.record, entry_)) begin_epoch();
   w_.record.last_index = entry_.index.value();
+  if (codec::supports(codec::applied_level(), codec::feature::event_pages)) {
+    if (!open_page_) open_page_.emplace();
+    append_paged(w_, *open_page_, encode(event_));
+    return;
+  }
   // The owner has no row, so the shard row names its last event.
   durable::actor_record owner{.last_event = w_.record.last_orphan_event};
   durable::append_event(w_, store_address, owner, encode(event_));
@@ -229,8 +247,11 @@ void store_write::record_event() {
 
 void store_write::finish() {
   if (!event_.changes.empty()) record_event();
-  w_.record.status.next_tick_ms = durable::next_tick_ms(w_.record);
-  w_.batch.put(durable::row_key(durable::row_kind::shard), durable::encode_fields(w_.record));
+  if (open_page_) write_head(w_, *open_page_);
+  if (has_shard_row_) {
+    w_.record.status.next_tick_ms = durable::next_tick_ms(w_.record);
+    w_.batch.put(durable::row_key(durable::row_kind::shard), durable::encode_fields(w_.record));
+  }
   has_written_ = true;
 }
 

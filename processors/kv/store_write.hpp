@@ -3,9 +3,11 @@
 // network.
 #pragma once
 
+#include <optional>
 #include <string_view>
 
 #include "durable/shard/storage/shard_write.hpp"
+#include "processors/kv/event_pages.hpp"
 #include "processors/kv/messages.hpp"
 
 namespace troupe::processors::kv {
@@ -14,11 +16,11 @@ namespace troupe::processors::kv {
 /// its key.
 inline const durable::actor_address store_address{};
 
-/// The shard row, with a schema version that keeps the driver from declaring one.
-durable::shard_record load_store(const state_view& view);
+/// The shard row and the head row, with a schema version that keeps the driver from declaring one.
+store_record load_store(const state_view& view);
 /// Events are recorded from the first epoch on.
-inline bool is_recording(const durable::shard_record& store) {
-  return store.cursor.epoch != 0;
+inline bool is_recording(const durable::event_cursor& end) {
+  return end.epoch != 0;
 }
 
 /// The arguments must outlive it. Call one of its operations, once.
@@ -34,11 +36,16 @@ class store_write {
 
   /// False if the entry was rejected or only repeated a response.
   [[nodiscard]] bool has_written() const { return has_written_; }
-  [[nodiscard]] const durable::shard_record& record() const { return w_.record; }
+  [[nodiscard]] const durable::event_cursor& cursor() const { return w_.record.cursor; }
+  /// Null if the entry did not need the shard row.
+  [[nodiscard]] const durable::shard_status* status() const {
+    return has_shard_row_ ? &w_.record.status : nullptr;
+  }
   /// Empty unless the store is recording.
   [[nodiscard]] event& recorded() { return event_; }
 
  private:
+  void load();
   reply call(const durable::call_command& sent);
   reply tick();
   outcome<transaction_result> transact(const transaction& sent);
@@ -53,6 +60,8 @@ class store_write {
 
   const troupe::command& entry_;
   durable::shard_write w_;
+  bool has_shard_row_ = false;  ///< otherwise w_.record has only the fields of the head row
+  std::optional<durable::queue_size> open_page_;
   event event_;
   std::uint64_t read_bytes_ = 0;
   bool has_written_ = false;

@@ -42,7 +42,7 @@ class store_as_shard final : public durable::shard, private durable::store_liste
   void leadership_changed(bool /*is_leading*/) override {}
 
   listener on_commit_;
-  kv::store store_{*this};
+  kv::store store_{*this, {.event_bytes_max = 300U << 10U}};  // a page has about three events
 };
 
 /// A simulated cluster with a watch of all keys.

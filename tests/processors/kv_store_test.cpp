@@ -452,7 +452,9 @@ TEST_CASE("a cursor expires with the first event after it, whatever its key") {
 }
 
 TEST_CASE("from level 5, the store forgets the events before a cursor in bounded entries") {
+  const auto level = GENERATE(codec::group_level::level_5, codec::newest_group_level);
   rig r({.tick_rows_max = 1});
+  r.level = level;
   const auto start = r.record();
   r.put("a", "1");
   r.put("a", "2");
@@ -463,12 +465,66 @@ TEST_CASE("from level 5, the store forgets the events before a cursor in bounded
   const auto forget = durable::encode(durable::call_command{.name = "forget", .message = before});
   r.level = codec::group_level::level_4;
   CHECK(r.apply(forget).error == "'kv' is the key-value store, not an app");
-  r.level = codec::group_level::level_5;
+  r.level = level;
   for (const auto* left : {"more", "", ""}) {
     CHECK(durable::decode_reply<durable::call_reply>(r.apply(forget).data)->value == left);
   }
   CHECK(r.events(start) == "expired");
   CHECK(r.events(read) == "[+a=3]");
+}
+
+/// Such as "Hkm" for three rows.
+std::string kinds_of_rows(const rig& r) {
+  std::string kinds;
+  for (const auto& [key, value] : r.state->keys()) kinds += key.front();
+  return kinds;
+}
+
+TEST_CASE("a recorded put reuses a few rows, and only a full page gets a new one") {
+  rig r({.event_bytes_max = 200 * 1'024});  // three events fill a page
+  const auto start = r.record();
+  r.put("a", "1");
+  const auto shard_row = r.state->keys().at("m");
+  r.reads = 0;
+  r.put("a", "2");
+  CHECK(r.reads == 1);
+  CHECK(kinds_of_rows(r) == "HJJhkm");
+  for (const auto* value : {"3", "4", "5", "6", "7"}) r.put("a", value);
+  CHECK(kinds_of_rows(r) == "GGHJJhkm");
+  CHECK(r.state->keys().at("m") == shard_row);
+  CHECK(r.events(start) == "[+a=1][+a=2][+a=3][+a=4][+a=5][+a=6][+a=7]");
+}
+
+TEST_CASE("a plain put leaves the deadlines that the driver sees, also after a restore") {
+  rig r;
+  const auto start = r.record();
+  r.put("a", "1", 500ms);
+  r.restore(r.state->keys());
+  r.put("b", "2");
+  CHECK(r.last_commit.status.next_tick_ms == 1'500);
+  r.tick_at(1'500);
+  CHECK(r.events(start) == "[+a=1][+b=2][!a]");
+}
+
+TEST_CASE("no row has a forgotten event, and the later ones stay") {
+  const auto before = GENERATE(range(1, 10));
+  CAPTURE(before);
+  rig r({.event_bytes_max = 200 * 1'024});
+  r.level = codec::group_level::level_7;
+  auto kept = r.record();
+  std::string later;
+  for (int number = 1; number < 9; ++number) {
+    if (number == 2) r.level = codec::newest_group_level;
+    const auto value = (number < before ? "secret" : "public") + std::to_string(number);
+    r.put("a", value);
+    if (number >= before) later += "[+a=" + value + ']';
+  }
+  r.put("a", "last");
+  kept.event = static_cast<std::uint64_t>(before);
+  CHECK(r.forget(kept.event).empty());
+  for (const auto& [key, value] : r.state->keys()) CHECK_FALSE(value.contains("secret"));
+  r.put("b", "next");
+  CHECK(r.events(kept) == later + "[+a=last][+b=next]");
 }
 
 TEST_CASE("a cursor from history that a restore lost stays expired, even in the same term") {
@@ -514,6 +570,35 @@ TEST_CASE("the formats of transactions, events and expiring records are stable")
   CHECK(hex(kv::encode(event)) == "9501030701919400c4016191c4017609");
   CHECK(hex(kv::encode(kv::range{"a", "b", 3})) == "97010206c2c40161c4016203");
   CHECK(hex(kv::encode(kv::page{{r.get("a")}})) == "950103069194c4016101c40176cd03ed90");
+}
+
+TEST_CASE("the rows of events are stable below level 8 and from it") {
+  using test::hex;
+  const auto row_of = [](const rig& of, std::string key, std::uint64_t number) {
+    durable::append_number(key, number);
+    return hex(of.state->keys().at(key));
+  };
+  // The put of a=1 at an index below 128.
+  const auto event_at = [](const std::string& index) {
+    return "95010307" + index + "919400c4016191c4013100";
+  };
+  rig r({.event_bytes_max = 200 * 1'024});
+  r.level = codec::group_level::level_7;
+  const auto start = r.record();
+  r.put("a", "1");
+  CHECK(kinds_of_rows(r) == "ehkmn");
+  CHECK(row_of(r, std::string("e\0\0\0\0", 5), 1) == "00c410" + event_at("02"));
+
+  r.level = codec::newest_group_level;
+  for (int i = 0; i < 4; ++i) r.put("a", "1");
+  CHECK(kinds_of_rows(r) == "GHJJehkmn");
+  CHECK(row_of(r, "G", 2) ==
+        "c410" + event_at("03") + "c410" + event_at("04") + "c410" + event_at("05"));
+  CHECK(row_of(r, "J", 0) == event_at("06"));
+  std::string head;
+  const std::vector<std::uint64_t> numbers{1, start.history, 6, 1, 6, 1, 5, 400, 1, 80};
+  for (const auto number : numbers) durable::append_number(head, number);
+  CHECK(hex(r.state->keys().at("H")) == hex(head));
 }
 
 }  // namespace kv_store_test
