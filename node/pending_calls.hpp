@@ -11,13 +11,15 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <tuple>
 #include <utility>
+#include <vector>
 
 #include "actors/caf.hpp"
 
 namespace troupe {
 
-/// Internal: sent to a handle when one of its requests completes.
+/// Internal: sent to a handle when one or more of its requests have completed.
 struct call_finished {
   std::function<void()> respond;
 };
@@ -35,32 +37,53 @@ class pending_calls {
   pending_calls(const pending_calls&) = delete;
   pending_calls& operator=(const pending_calls&) = delete;
   ~pending_calls() {
-    const std::lock_guard lock(inbox_->guard);
-    inbox_->handle = nullptr;
+    {
+      const std::lock_guard lock(inbox_->guard);
+      inbox_->handle = nullptr;
+    }
+    std::ignore = inbox_->take();
   }
 
   /// Returns a completion for any thread. The handle then gets a call_finished that calls
-  /// `respond(promise, result)`. Until then the promise keeps the handle alive.
+  /// `respond(result)`. The caller must keep the handle alive until then.
   template <class Respond>
-  auto add(caf::response_promise promise, Respond respond) {
-    promises_.emplace(++last_, std::move(promise));
-    return [this, to = inbox_, number = last_, respond](auto value) {
-      to->put({[this, number, respond, value = std::move(value)]() mutable {
-        respond(promises_.extract(number).mapped(), std::move(value));
-      }});
+  auto add(Respond respond) {
+    return [to = inbox_, respond](auto value) {
+      to->put([respond, value = std::move(value)]() mutable { respond(std::move(value)); });
     };
   }
 
+  /// The same with `respond(promise, result)`. The promise keeps the handle alive.
+  template <class Respond>
+  auto add(caf::response_promise promise, Respond respond) {
+    promises_.emplace(++last_, std::move(promise));
+    return add([this, number = last_, respond](auto value) {
+      respond(promises_.extract(number).mapped(), std::move(value));
+    });
+  }
+
  private:
+  /// A batch completes many requests at once, so they share one message to the handle.
   struct inbox {
-    void put(call_finished finished) {
+    void put(std::function<void()> respond) {
       const std::lock_guard lock(guard);
       if (handle == nullptr) return;
-      actors::put_into_mailbox(*handle, caf::message_priority::normal, std::move(finished));
+      finished.push_back(std::move(respond));
+      if (finished.size() > 1) return;
+      const auto respond_to_all = [this] {
+        for (const auto& one : take()) one();
+      };
+      actors::put_into_mailbox(*handle, caf::message_priority::normal,
+                               call_finished{respond_to_all});
+    }
+    std::vector<std::function<void()>> take() {
+      const std::lock_guard lock(guard);
+      return std::exchange(finished, {});
     }
 
     std::mutex guard;
     caf::abstract_actor* handle = nullptr;  ///< null once it has exited
+    std::vector<std::function<void()>> finished;
   };
 
   std::shared_ptr<inbox> inbox_ = std::make_shared<inbox>();

@@ -90,13 +90,11 @@ bool session_sender::try_next(pending_command& next) {
   if (!session_ && !next.goes_alone) session_ = pool_->take();
   is_exclusive_ = next.goes_alone || !session_;
   if (!session_ && !next.goes_alone) {
-    pool_->open(options.timeout, pending_.add({}, [this](auto&, session::opened made) {
-      on_opened(std::move(made));
-    }));
+    pool_->open(options.timeout,
+                pending_.add([this](session::opened made) { on_opened(std::move(made)); }));
     return false;
   }
-  auto done = pending_.add(
-      {}, [this, number = next_](auto&, result r) { on_result(number, std::move(r)); });
+  auto done = pending_.add([this, number = next_](result r) { on_result(number, std::move(r)); });
   if (session_ && !next.goes_alone) {
     session_->propose(next.sent.data, options, std::move(done));
   } else {

@@ -330,6 +330,19 @@ TEST_CASE("a group handle has more commands in flight while they are small and q
   CHECK(rounds_of(to, 150, 1) == counts{64, 64, 22});
 }
 
+TEST_CASE("completions that wait for a handle share one message, and keep their order") {
+  caf::actor_system_config config;
+  caf::actor_system system{config};
+  const caf::scoped_actor self{system};
+  pending_calls pending(*self);
+  std::string seen;
+  for (const std::string letters : {"abc", "de"}) {
+    for (const char letter : letters) pending.add([&](char one) { seen += one; })(letter);
+    self->receive([](const call_finished& finished) { finished.respond(); });
+    CHECK(std::exchange(seen, {}) == letters);
+  }
+}
+
 TEST_CASE("an error keeps its reason as a CAF error") {
   const auto back =
       failure_of(to_caf_error({error_code::refused, "no", {}, error_reason::rejected}));
