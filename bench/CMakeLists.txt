@@ -55,10 +55,15 @@ if(TROUPE_APPS)
                  ${channel_loads})
   target_link_libraries(troupe-bench-channels PRIVATE troupe_bench troupe::backup troupe::allocator
                         nlohmann_json::nlohmann_json)
+  # Built on request, for bench/interfaces.
+  add_executable(troupe-bench-interfaces EXCLUDE_FROM_ALL programs/troupe_bench_interfaces.cpp
+                 ${channel_loads})
+  target_link_libraries(troupe-bench-interfaces PRIVATE troupe_bench troupe::server_core
+                        Boost::headers spdlog::spdlog troupe::allocator)
   set_target_properties(troupe-bench troupe-bench-writers troupe-bench-node troupe-bench-actors
                         troupe-bench-actors-node troupe-bench-actors-workflows troupe-bench-nacos
                         troupe-bench-group-faults troupe-bench-tenants troupe-bench-neighbour
-                        troupe-bench-neighbour-node troupe-bench-channels
+                        troupe-bench-neighbour-node troupe-bench-channels troupe-bench-interfaces
                         PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${PROJECT_BINARY_DIR}/apps")
   if(TROUPE_NACOS)  # built on request, for bench/growth
     add_executable(troupe-bench-growth-node EXCLUDE_FROM_ALL programs/troupe_bench_growth_node.cpp)

@@ -316,6 +316,8 @@ if(Python3_FOUND)
                      bench/peer_table_test.py)
   troupe_static_test("bench: the soak distinguishes a leak from a warm-up" bench/levelling_test.py)
   troupe_static_test("bench: comparisons are fair, and delays take effect" bench/targets_test.py)
+  troupe_static_test("bench: two loads take turns, and each pays for its own work"
+                     bench/turns_test.py)
 
   troupe_suite(durable/compiler)
   troupe_python_test("durable_compiler: the error for a mistake in an actor says what to change"

@@ -40,7 +40,7 @@ void require(const error& why) {
 }
 
 nodes::nodes(const std::filesystem::path& directory, std::size_t count,
-             const std::function<error(node&)>& add, feature_level level_max) {
+             const std::function<error(node&)>& add, feature_level level_max, bool first_leads) {
   node_options options;
   options.level_max = level_max;
   for (const auto& address : free_addresses(count)) {
@@ -49,6 +49,7 @@ nodes::nodes(const std::filesystem::path& directory, std::size_t count,
   std::filesystem::create_directories(directory);
   for (const auto& [id, address] : options.members) {
     options.id = id;
+    if (first_leads && !all_.empty()) options.election_priority = 3;
     options.data_directory = directory / to_string(id);
     auto opened = node::open(options);
     if (!opened) throw std::runtime_error(opened.error().message);
@@ -66,10 +67,14 @@ nodes::nodes(const std::filesystem::path& directory, std::size_t count,
   }
 }
 
-void run_requests(std::size_t count, std::size_t in_flight, const request_starter& start) {
+void run_requests(std::size_t count, std::size_t in_flight, const request_starter& start,
+                  const request_launcher& launch) {
   const auto run = std::make_shared<request_run>(count, start);
   auto ended = run->ended.get_future();
-  for (std::size_t i = 0; i < in_flight; ++i) run->start_next();
+  const auto begin = [run, in_flight] {
+    for (std::size_t i = 0; i < in_flight; ++i) run->start_next();
+  };
+  launch ? launch(begin) : begin();
   require(ended.get());
 }
 

@@ -19,6 +19,10 @@ TABLE_WORKERS: dict[str, list[object]] = {
     "Python": [PYTHON, APPS / "tables.py"]}
 SOAK_APPS: dict[str, list[object]] = {"TypeScript": ["node", INSTALLED / "typescript" / "soak.mjs"],
                                       "Python": [PYTHON, APPS / "soak.py"]}
+PAYLOAD_APPS: dict[str, list[object]] = {
+    "TypeScript": ["node", INSTALLED / "typescript" / "payloads.mjs"],
+    "Python": [PYTHON, APPS / "payloads.py"]}
+TYPESCRIPT_APPS = ("app", "tables", "soak", "payloads")
 
 
 def run(folder: pathlib.Path, *command: object) -> None:
@@ -42,18 +46,18 @@ def install_typescript(sdk: pathlib.Path, project: pathlib.Path) -> None:
     run(project, *npm, "install", "--prefix", ".", "--ignore-scripts", *project.glob("*.tgz"),
         *(f"{name}@{package['devDependencies'][name]}"
           for name in ("zod", "typescript", "@types/node")))
-    for name in "app", "tables", "soak":
+    for name in TYPESCRIPT_APPS:
         shutil.copy(APPS / f"{name}.ts", project / f"{name}.mts")
     run(project, "node_modules/.bin/tsc", "--module", "nodenext", "--strict", "--skipLibCheck",
-        "--types", "node", "app.mts", "tables.mts", "soak.mts")
+        "--types", "node", *(f"{name}.mts" for name in TYPESCRIPT_APPS))
 
 
 def require(language: str, may_install: bool) -> None:
     """Installs again whenever a source has changed, so that no outdated SDK is measured."""
     sdk, project = options.ROOT / "sdk" / language.lower(), INSTALLED / language.lower()
     install, more = {"Python": (install_python, [sdk / "pyproject.toml"]),
-                     "TypeScript": (install_typescript, [sdk / "package.json", APPS / "app.ts",
-                                                         APPS / "tables.ts", APPS / "soak.ts"]),
+                     "TypeScript": (install_typescript, [
+                         sdk / "package.json", *(APPS / f"{app}.ts" for app in TYPESCRIPT_APPS)]),
                      }[language]
     sources = [path for path in sorted(sdk.glob("src/**/*")) if path.suffix in (".py", ".ts")]
     digest = hashlib.sha256(b"".join(path.read_bytes() for path in sources + more)).hexdigest()

@@ -30,6 +30,10 @@ class http_link {
   using completion = std::function<void(const std::string& failure)>;
 
   explicit http_link(boost::asio::io_context& io) : socket_(io) {}
+  /// Takes an open connection, and reads responses in pieces of 64 KiB.
+  explicit http_link(boost::asio::ip::tcp::socket open) : socket_(std::move(open)) {
+    input_.reserve(std::size_t{64} << 10U);
+  }
 
   /// Connects from the loopback address that ends in `source`. Throws without a free descriptor,
   /// because that is a fault of the load.
