@@ -3,6 +3,7 @@
 import re
 from typing import NamedTuple
 
+from comparison import interface_paths as paths
 from comparison.peer_rows import AERON, AT_RANDOM, JRAFT, ON_PEBBLE
 
 from .parts import GROUP_ROWS
@@ -55,6 +56,15 @@ def beside(title: str, part: str, load: str, languages: tuple[str, ...], *peers:
     return [Row(title.format(language), part, f"{load}, {re.escape(language)}",
                 tuple(Versus(peer, f"{load}, {peer}", language == languages[0]) for peer in peers),
                 P50 if load.startswith("one ") else RATE) for language in languages]
+
+
+def interface(path: paths.Path, ratio: str) -> Row:
+    notes = {paths.WITH_CALLERS: ["with callers"], paths.ELAPSED: ["elapsed"]}.get(ratio, [])
+    notes += [f"{given.name}: {given.at_most:g}" for given in path.inputs
+              if given.at_most and ratio == path.ratios[0]]
+    title = f"{path.own.title}, against {path.baseline.title}"
+    return Row(f"{title} ({'; '.join(notes)})" if notes else title, "interfaces",
+               re.escape(path.own.title), unit=ratio)
 
 
 SDKS = ("TypeScript", "Python")
@@ -110,6 +120,10 @@ TABLES = {
              "sign-up, s"),
             ("to back them up (13)", "tenant_apps", "backup, s"),
             ("to restore them (13)", "tenant_apps", "restore, s"))],
+    "interfaces": [
+        *(interface(path, ratio) for path in paths.PATHS for ratio in path.ratios),
+        Row(f"{paths.WATCHERS.title}, in % of all (100)", "interfaces", paths.WATCHERS.title,
+            unit=paths.OF_EVENTS)],
     "overview": [
         *beside("calls to {} actors", "overview", "calls", ("C++",), "Restate", "Valkey"),
         *(Row(f"calls to {language} actors", "overview", f"calls, {language}",

@@ -73,6 +73,11 @@ def table_of(results, rows):
         return table(("measure", *(f"{count:,} groups" for count in IDLE_GROUPS)), [
             (row.title, *(cell(results, row, f"{count} groups") for count in IDLE_GROUPS))
             for row in rows])
+    if rows is TABLES["interfaces"]:
+        return table(("path", "small input", "large input"), [
+            (row.title, *(cell(results, row, f"{row.series}, {size}")
+                          for size in ("small", "large")))
+            for row in rows])
     if not any(row.versus for row in rows):
         return table(("cost", "Troupe"),
                      [(row.title, cell(results, row, row.series)) for row in rows])

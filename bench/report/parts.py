@@ -43,6 +43,7 @@ def commands(is_quick: bool) -> dict[str, list[str]]:
                     + ("1" if is_quick else "3"),
         "channels": "channels messages shards calls --rounds " + ("1" if is_quick else "5"),
         "tenant_apps": "channels idle growth --rounds 1" + (" --tenants 500" if is_quick else ""),
+        "interfaces": "interfaces --rounds " + ("1" if is_quick else "5"),
         "neighbour": f"neighbour {times(3, 5)}",
         "overview": f"targets overview {times(5, 2)}",
         "batches": f"actors batches {times(5, 2, few)}",

@@ -53,6 +53,11 @@ class ReportTest(unittest.TestCase):
         self.assertIn("accepted a write | 0.25 s | not measured |",
                       page.of({"idle": part(figures)}))
 
+    def test_an_interface_has_its_target_and_a_column_for_each_input(self):
+        text = page.of({"interfaces": part({"a command in a session, small, ratio": [1, 3, 9],
+                                            "a command in a session, large, ratio": [1.5]})})
+        self.assertIn("against an embedded command (small: 2) | 3 | 1.5 |", text)
+
     def test_each_comparison_has_at_least_three_rounds(self):
         commands = parts.commands(is_quick=False)
         for name in {row.part for row in ROWS if row.versus}:
