@@ -32,6 +32,9 @@ inline constexpr std::string_view session_out_of_order = "session: out of order"
 /// may have this many unacknowledged commands. A group that grants it replies with this number, in
 /// 8 big-endian bytes. Entries below feature::reply_slots ignore it, and their reply is empty.
 inline constexpr std::uint64_t session_slots_max = 1024;
+/// While its long unacknowledged replies have this many bytes, such a session's next command is
+/// treated as too early. 64 replies of the greatest size fit, as in a session without slots.
+inline constexpr std::uint64_t session_slot_bytes_max = 4U << 20U;
 
 struct session_command {
   session_header header;

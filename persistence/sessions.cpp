@@ -1,7 +1,7 @@
 // sessions: see the header. Records, all numbers in big-endian order; on disk: do not change.
 //   "st"                        clock(8) count(8) due(8), and with measured time: term(8) stamp(8)
 //   "ss" client(8)              ttl(8) used(8) due(8) acked(8) sequence(8)…
-//                               or with slots: … acked(8) slots(2) filled(2) to_erase(2)
+//                               or with slots: … acked(8) slots(2) filled(2) long_bytes(8)
 //   "sa" client(8) sequence(8)  outcome(1) index(8) term(8), with outcome 6 code(2) reason(1), text
 //                               With slots, the key has the sequence modulo their number.
 //   "se" due(8) client(8)       nothing; when to look whether the session has expired
@@ -28,7 +28,7 @@ constexpr std::size_t expired_at_once = 4;
 /// The stored outcome of a rejection that has a code or a reason of its own.
 constexpr char refused_with_code = 6;
 /// No record that lists sequences has this size.
-constexpr std::size_t record_with_slots_bytes = 4 * field_bytes + 3 * sizeof(std::uint16_t);
+constexpr std::size_t record_with_slots_bytes = 5 * field_bytes + 2 * sizeof(std::uint16_t);
 /// An acknowledged answer up to this size stays in its slot until the next one overwrites it.
 constexpr std::size_t short_answer_bytes_max = 256;
 
@@ -78,6 +78,11 @@ session_answer decode_answer(std::string_view record) {
   }
   a.text = record.substr(text_start);
   return a;
+}
+
+/// 0 for a short answer.
+std::uint64_t long_bytes_of(const session_answer& a) {
+  return a.text.size() > short_answer_bytes_max ? a.text.size() : 0;
 }
 
 session_answer limited(const std::string& what, std::uint64_t found, std::uint64_t max) {
@@ -158,16 +163,14 @@ sessions::record* sessions::find(std::uint64_t client) {
     return read_big_endian<std::uint64_t>(*stored, i * field_bytes);
   };
   record r{number(0), number(1), number(2), number(3), {}};
-  for (std::size_t i = 4; i < stored->size() / field_bytes; ++i) {
-    r.sequences.push_back(number(i));
-  }
   if (has_slots) {
-    const auto count = [&](std::size_t i) {
-      return read_big_endian<std::uint16_t>(*stored, 4 * field_bytes + i * sizeof(std::uint16_t));
-    };
-    r.slots = count(0);
-    r.filled = count(1);
-    r.to_erase = count(2);
+    r.slots = read_big_endian<std::uint16_t>(*stored, 4 * field_bytes);
+    r.filled = read_big_endian<std::uint16_t>(*stored, 4 * field_bytes + sizeof(std::uint16_t));
+    r.long_bytes = read_big_endian<std::uint64_t>(*stored, stored->size() - field_bytes);
+  } else {
+    for (std::size_t i = 4; i < stored->size() / field_bytes; ++i) {
+      r.sequences.push_back(number(i));
+    }
   }
   return &used_.emplace(client, std::move(r)).first->second;
 }
@@ -181,9 +184,9 @@ void sessions::store(std::uint64_t client, const record& r) {
     append_big_endian(stored, sequence);
   }
   if (r.slots != 0) {
-    for (const auto n : {r.slots, r.filled, r.to_erase}) {
-      append_big_endian(stored, static_cast<std::uint16_t>(n));
-    }
+    append_big_endian(stored, static_cast<std::uint16_t>(r.slots));
+    append_big_endian(stored, static_cast<std::uint16_t>(r.filled));
+    append_big_endian(stored, r.long_bytes);
   }
   records_.put(key_of("ss", client), stored);
 }
@@ -220,12 +223,15 @@ void sessions::forget_answers(std::uint64_t client, record& r, std::uint64_t bel
   if (below <= r.acked) {
     return;
   }
-  const auto forgotten = below - r.acked;
-  for (std::uint64_t i = 0; i < std::min(forgotten, r.to_erase); ++i) {
-    records_.erase(key_of("sa", client, r.row_of(r.acked + i)));
+  const auto freed_slots = std::min(below - r.acked, r.filled);
+  for (std::uint64_t i = 0; i < freed_slots && r.long_bytes > 0; ++i) {
+    const auto key = key_of("sa", client, r.row_of(r.acked + i));
+    if (const auto bytes = long_bytes_of(decode_answer(records_.get(key).value_or("")))) {
+      records_.erase(key);
+      r.long_bytes -= std::min(bytes, r.long_bytes);
+    }
   }
-  r.to_erase -= std::min(forgotten, r.to_erase);
-  r.filled -= std::min(forgotten, r.filled);
+  r.filled -= freed_slots;
   std::erase_if(r.sequences, [&](std::uint64_t sequence) {
     if (sequence >= below) {
       return false;
@@ -348,7 +354,9 @@ session_decision sessions::decide(const codec::session_header& h, table& t) {
   const bool is_stored = r->has_answer(h.sequence);
   const bool is_ordered = h.ttl_ms == codec::session_in_order || r->slots != 0;
   // An acknowledged predecessor was applied or never will be, so it cannot follow this command.
-  if (is_ordered && !is_stored && h.sequence > r->acked && !r->has_answer(h.sequence - 1)) {
+  // The client sends an early command again when it can acknowledge all, which also makes room.
+  if (is_ordered && !is_stored && h.sequence > r->acked &&
+      (!r->has_answer(h.sequence - 1) || r->long_bytes >= limits_.slot_bytes_max)) {
     return session_answer{outcome::limited,
                           std::string(codec::session_out_of_order),
                           {},
@@ -396,9 +404,7 @@ void sessions::remember(const codec::session_header& h, session_answer answer) {
       double_slots(h.client, *r);
     }
     ++r->filled;
-    if (answer.text.size() > short_answer_bytes_max) {
-      r->to_erase = r->filled;
-    }
+    r->long_bytes += long_bytes_of(answer);
   }
   records_.put(key_of("sa", h.client, r->row_of(h.sequence)), encode_answer(answer));
 }

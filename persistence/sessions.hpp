@@ -10,7 +10,8 @@
 // A session has one of two forms, from its registration to its end. It either lists the sequences
 // of its answers, each of which is a new row, or keeps them in a ring of rows, its slots. Those are
 // overwritten in memory, so few of them reach the disk. A session with slots is always in order,
-// which makes its stored sequences consecutive.
+// which makes its stored sequences consecutive. While its answers take too many bytes, a command
+// must acknowledge some of them, or is rejected for now like one that is out of order.
 //
 // One object serves a whole batch. It reads the shared table and each session's record once, and
 // flush() writes them once. The stored bytes do not depend on where a batch ends.
@@ -56,6 +57,7 @@ struct session_limits {
   std::uint64_t answer_bytes_max = 65'536;  ///< a longer answer is not kept
   std::uint64_t ttl_ms_min = 10'000;        ///< what is asked for is brought into these bounds
   std::uint64_t ttl_ms_max = 86'400'000;
+  std::uint64_t slot_bytes_max = codec::session_slot_bytes_max;
 };
 
 struct apply_command {};
@@ -97,7 +99,7 @@ class sessions {
     std::vector<std::uint64_t> sequences;  ///< without slots: whose answers are stored
     std::uint64_t slots = 0;               ///< 0, or a power of two
     std::uint64_t filled = 0;              ///< so many sequences from `acked` on have their slot
-    std::uint64_t to_erase = 0;            ///< the first so many of those include all long answers
+    std::uint64_t long_bytes = 0;          ///< of the long answers among those
 
     [[nodiscard]] std::uint64_t expires_ms() const;
     [[nodiscard]] bool has_answer(std::uint64_t sequence) const;

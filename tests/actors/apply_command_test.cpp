@@ -191,7 +191,7 @@ TEST_CASE("a session gets slots only from level 8, and keeps its form when the l
   const auto one = "\0\0\0\0\0\0\0\1"s;
   const auto two = "\0\0\0\0\0\0\0\2"s;
   CHECK(r.write->own().get("ss" + one).value().substr(32) ==
-        (has_slots ? "\0\2\0\2\0\0"s : one + two));
+        (has_slots ? "\0\2\0\2\0\0\0\0\0\0\0\0"s : one + two));
   CHECK(r.write->own().get("sa" + one + two).has_value() == !has_slots);
 }
 

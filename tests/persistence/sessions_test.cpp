@@ -193,13 +193,13 @@ TEST_CASE("sessions: the records of a session with slots (on disk: do not change
   g.has_slots = true;
   const auto client = g.open(5, 0x1'0000);
   const auto times = "\0\0\0\0\0\1\0\0"s + number(5) + "\0\0\0\0\0\1\0\5"s;
-  CHECK(g.records.get("ss" + number(1)) == times + number(1) + "\0\1\0\0\0\0"s);
+  CHECK(g.records.get("ss" + number(1)) == times + number(1) + "\0\1\0\0"s + number(0));
 
   const std::string long_text(257, 'x');
   CHECK_FALSE(g.send({client, 3, 3, 5, 0}, "c"));
   CHECK_FALSE(g.send({client, 4, 3, 5, 0}, long_text));
   CHECK_FALSE(g.send({client, 5, 3, 5, 0}, "e"));
-  CHECK(g.records.get("ss" + number(1)) == times + number(3) + "\0\4\0\3\0\2"s);
+  CHECK(g.records.get("ss" + number(1)) == times + number(3) + "\0\4\0\3\0\0\0\0\0\0\1\1"s);
   const auto slot = [&](char n) { return g.records.get("sa" + number(1) + number(n)); };
   CHECK(slot(3) == "\0"s + number(2) + number(1) + "c");
   CHECK(slot(0) == "\0"s + number(3) + number(1) + long_text);
@@ -234,6 +234,22 @@ TEST_CASE("sessions: a long answer leaves its slot when it is acknowledged") {
   CHECK(g.stored("sa") == 4);
   CHECK(g.send({client, 8, 8, 0, 0}, "again")->text.size() == 256);
   CHECK(g.stored("sa") == 3);
+}
+
+TEST_CASE("sessions: a command is too early while its session stores 4 MiB of answers") {
+  bare_group g;
+  g.has_slots = true;
+  const auto client = g.open(0);
+  const std::string longest(65'536, 'x');
+  for (std::uint64_t i = 1; i <= 64; ++i) {
+    REQUIRE_FALSE(g.send({client, i, 1, 0, 0}, longest));
+  }
+  CHECK(g.send({client, 65, 1, 0, 0}, "a").value().reason == error_reason::out_of_order);
+  CHECK(g.send({client, 64, 1, 0, 0}, "again").value().text.size() == longest.size());
+  CHECK_FALSE(g.send({client, 65, 2, 0, 0}, longest));
+  CHECK(g.send({client, 66, 2, 0, 0}, "a").value().reason == error_reason::out_of_order);
+  CHECK_FALSE(g.send({client, 66, 66, 0, 0}, "a"));
+  CHECK(g.stored("sa") == 1);
 }
 
 TEST_CASE("sessions: one with slots keeps the order, and at most 1,024 unacknowledged answers") {

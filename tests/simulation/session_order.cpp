@@ -60,9 +60,9 @@ class session_world {
   static result failure(error_code code, std::string message = {}) {
     return raft::unexpected(error{code, std::move(message), {}});
   }
-  /// It is also the reply. A long one is erased from its slot.
+  /// It is also the reply. Four long ones fill a session with slots, so they end before the faults.
   static std::string command_text(std::uint64_t sequence) {
-    return std::to_string(sequence).append(sequence % 29 == 0 ? 300 : 0, ' ');
+    return std::to_string(sequence).append(sequence < 100 && sequence % 5 == 0 ? 300 : 0, ' ');
   }
   static void complete(const std::optional<window::completed>& c) {
     if (c) c->done(c->outcome);
@@ -173,7 +173,7 @@ class session_world {
   window window_;
   persistence::memory_space empty_;
   persistence::memory_batch records_{empty_};
-  persistence::sessions table_{records_};
+  persistence::sessions table_{records_, {.slot_bytes_max = 1'000}};
   std::uint64_t submitted_ = 0;
   std::uint64_t newest_sent_ = 0;
   std::uint64_t entries_ = 0;
