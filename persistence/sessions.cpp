@@ -281,7 +281,11 @@ void sessions::expire(table& t) {
     if (r != nullptr && r->expires_ms() < t.clock.now_ms) {
       forget_session(p.client, *r, t);
     } else if (r != nullptr) {
-      // It was used since.
+      // It was used since. A slow session would keep acknowledged answers for as long as it takes
+      // to go round its slots, and they may hold data that a user has deleted.
+      for (auto i = r->filled; i < r->slots; ++i) {
+        records_.erase(key_of("sa", p.client, r->row_of(r->acked + i)));
+      }
       r->due_ms = r->expires_ms();
       records_.put(key_of("se", r->due_ms, p.client), {});
       next_ms = std::min(next_ms, r->due_ms);

@@ -236,6 +236,20 @@ TEST_CASE("sessions: a long answer leaves its slot when it is acknowledged") {
   CHECK(g.stored("sa") == 3);
 }
 
+TEST_CASE("sessions: an acknowledged answer leaves its slot within the time to live") {
+  bare_group g;
+  g.has_slots = true;
+  const auto client = g.open(0);
+  for (std::uint64_t i = 1; i <= 8; ++i) {
+    CHECK_FALSE(g.send({client, i, 1, 0, 0}, std::to_string(i)));
+  }
+  CHECK_FALSE(g.send({client, 9, 8, ttl, 0}, "9"));
+  CHECK(g.stored("sa") == 8);
+  CHECK(g.send({client, 8, 8, ttl + 1, 0}, "again").value().text == "8");
+  CHECK(g.send({client, 9, 8, ttl + 1, 0}, "again").value().text == "9");
+  CHECK(g.stored("sa") == 2);
+}
+
 TEST_CASE("sessions: a command is too early while its session stores 4 MiB of answers") {
   bare_group g;
   g.has_slots = true;
