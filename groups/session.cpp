@@ -45,10 +45,10 @@ class session::internals : public std::enable_shared_from_this<internals> {
     std::unique_lock lock(guard_);
     if (window_.is_full()) {
       lock.unlock();
-      return done(raft::unexpected(
-          error{error_code::overloaded,
-                "a session has at most " + std::to_string(commands_max()) + " pending commands",
-                {}}));
+      const auto why = "a session has at most " + std::to_string(commands_max()) +
+                       " pending commands, and at most " + std::to_string(window::base_size) +
+                       " if they total " + std::to_string(window::grown_bytes_max) + " bytes";
+      return done(raft::unexpected(error{error_code::overloaded, why, {}}));
     }
     window_.add(command, deadline_after(now, timeout), std::move(done), expected_term);
     drain(lock, now);

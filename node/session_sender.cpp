@@ -14,7 +14,6 @@ namespace {
 
 // Beyond the base size of a window, commands only wait in the group, where their timeouts run and
 // its limits reject them. So the window grows only for commands that are small and quick.
-constexpr std::size_t grown_window_bytes_max = 4U << 20U;
 constexpr std::chrono::milliseconds quick_command_max{50};
 
 result unsent(error_code code, std::string why) {
@@ -38,7 +37,7 @@ session_sender::session_sender(group to, std::optional<session> given, pending_c
 
 bool session_sender::has_room(std::size_t commands) const {
   return commands < groups::session_window::base_size ||
-         (commands < proven_room_ && bytes_ < grown_window_bytes_max);
+         (commands < proven_room_ && bytes_ < groups::session_window::grown_bytes_max);
 }
 
 void session_sender::add(group_command sent, clock::time_point arrived,

@@ -39,7 +39,7 @@ class session {
   /// Commands are applied in the order of the propose() calls, even if many are in flight during a
   /// failover. A command that fails does not stop later ones, and is never applied after one of
   /// them. Completions may run in any order. Errors:
-  ///   overloaded        commands_max() commands of this session are already in flight
+  ///   overloaded        too many commands of this session are in flight; see commands_max()
   ///   session_expired   the command was not applied; open a new session
   ///   term_mismatch     the leader's term is not `expected_term`; the command was not applied
   ///   outcome_unknown   an attempt was lost, and no later attempt could find out its result
@@ -52,7 +52,7 @@ class session {
   /// The session's ID, which is unique within its group.
   [[nodiscard]] std::uint64_t id() const;
   /// How many commands may be in flight, counted from the oldest: 1,024, or 64 if the session was
-  /// opened below feature level 8.
+  /// opened below feature level 8. Beyond 64, those in flight must total less than 4 MiB.
   [[nodiscard]] std::size_t commands_max() const;
 
  private:

@@ -40,7 +40,9 @@ result timed_out_in_window() {
 void session_window::add(std::string_view command, time_point deadline, completion done,
                          std::optional<raft::term> expected_term) {
   commands_.push_back({encode(oldest_ + commands_.size(), command), oldest_, deadline,
-                       expected_term, std::move(done), actors::backoff(session_pauses)});
+                       expected_term, std::move(done), actors::backoff(session_pauses), command.size()});
+  ++unfinished_;
+  bytes_ += command.size();
 }
 
 std::optional<session_window::completed> session_window::on_result(std::uint64_t sequence, result r,
@@ -162,6 +164,8 @@ session_window::completed session_window::finish(pending& command, result r) {
   completed last{std::exchange(command.done, nullptr), std::move(r)};
   command.state = phase::finished;
   command.entry = {};
+  --unfinished_;
+  bytes_ -= command.bytes;
   while (!commands_.empty() && commands_.front().state == phase::finished) {
     commands_.pop_front();
     ++oldest_;

@@ -25,6 +25,8 @@ class session_window {
   using time_point = std::chrono::steady_clock::time_point;
   /// The size that every group allows. A session with reply slots may have a larger one.
   static constexpr std::size_t base_size = 64;
+  /// With that many unfinished commands, it takes more only while they have fewer bytes than this.
+  static constexpr std::size_t grown_bytes_max = 4U << 20U;
 
   /// Propose `entry`, and pass its result to on_result().
   struct attempt {
@@ -52,7 +54,9 @@ class session_window {
       : header_(header), size_(size) {}
 
   [[nodiscard]] std::size_t size() const { return size_; }
-  [[nodiscard]] bool is_full() const { return commands_.size() >= size_; }
+  [[nodiscard]] bool is_full() const {
+    return commands_.size() >= size_ || (unfinished_ >= base_size && bytes_ >= grown_bytes_max);
+  }
   /// The window must not be full.
   void add(std::string_view command, time_point deadline, completion done,
            std::optional<raft::term> expected_term = std::nullopt);
@@ -78,6 +82,7 @@ class session_window {
     std::optional<raft::term> expected_term;
     completion done;
     actors::backoff pauses;
+    std::size_t bytes = 0;  ///< without the header
     phase state = phase::ready;
     bool has_deadline_timer = false;
     bool may_be_applied = false;  ///< the outcome of an attempt is unknown
@@ -96,6 +101,8 @@ class session_window {
   std::deque<pending> commands_;  ///< consecutive sequences; the first is never finished
   std::uint64_t oldest_ = 1;      ///< the sequence of the first
   std::uint64_t unsent_ = 1;      ///< all below are sent or finished, and need no action
+  std::size_t unfinished_ = 0;
+  std::size_t bytes_ = 0;  ///< of the unfinished commands
   std::deque<timer> retry_timers_;
 };
 

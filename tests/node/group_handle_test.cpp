@@ -330,6 +330,21 @@ TEST_CASE("a group handle has more commands in flight while they are small and q
   CHECK(rounds_of(to, 150, 1) == counts{64, 64, 22});
 }
 
+TEST_CASE("a session takes more than 64 commands only while they total less than 4 MiB") {
+  const auto to = std::make_shared<holding_group>();
+  const auto opened = session::open(group("orders", to)).get().value();
+  const auto accepted_of = [&](std::size_t commands, std::size_t bytes) {
+    const shared_bytes command(std::string(bytes, 'x'));
+    for (std::size_t i = 0; i < commands; ++i) opened.propose(command, {}, [](const result&) {});
+    const auto held = std::exchange(to->held, {});
+    for (const auto& done : held) done(response{});
+    return held.size();
+  };
+  CHECK(accepted_of(70, 128U << 10U) == 64);
+  CHECK(accepted_of(130, 32U << 10U) == 128);
+  CHECK(accepted_of(1'030, 1) == 1'024);
+}
+
 TEST_CASE("completions that wait for a handle share one message, and keep their order") {
   caf::actor_system_config config;
   caf::actor_system system{config};
