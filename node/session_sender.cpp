@@ -128,21 +128,30 @@ void session_sender::on_result(std::uint64_t number, result r) {
     return advance();
   }
   if (code == error_code::outcome_unknown) last_unknown_ = std::max(last_unknown_, number);
+  const auto now = time_now();
   if (r) {
     last_applied_ = std::max(last_applied_, number);
-    last_contact_ = time_now();
-    adjust_room(at(number), last_contact_);
+    last_contact_ = now;
   }
+  adjust_room(at(number), r, now);
   finish(at(number), std::move(r));
   advance();
 }
 
-/// Like TCP's slow start, it doubles with each round trip until one takes too long.
-void session_sender::adjust_room(const pending_command& applied, clock::time_point now) {
-  const bool is_quick = session_ && now - applied.added <= quick_command_max;
+/// Like TCP's slow start, it doubles with each round trip until a command is slow or not served.
+void session_sender::adjust_room(const pending_command& ended, const result& r,
+                                 clock::time_point now) {
+  const auto code = r ? error_code::ok : r.error().code;
+  const bool is_served = !is_retriable(code) && code != error_code::outcome_unknown;
+  if (!session_ || !is_served || now - ended.added > quick_command_max) {
+    proven_room_ = 0;
+    return;
+  }
+  // The group would reject the commands whose replies it cannot store, and get them again.
+  const auto reply_bytes = std::max<std::size_t>(r ? r->data.size() : 0, 1);
+  const std::size_t replies_max = codec::session_slot_bytes_max / reply_bytes;
   proven_room_ =
-      is_quick ? std::min(std::max(proven_room_, 2 * applied.position), session_->commands_max())
-               : 0;
+      std::min({std::max(proven_room_, 2 * ended.position), session_->commands_max(), replies_max});
 }
 
 void session_sender::replace_session() {

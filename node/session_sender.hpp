@@ -53,7 +53,7 @@ class session_sender {
   bool try_next(pending_command& next);
   void on_opened(session::opened made);
   void on_result(std::uint64_t number, result r);
-  void adjust_room(const pending_command& applied, clock::time_point now);
+  void adjust_room(const pending_command& ended, const result& r, clock::time_point now);
   void replace_session();
   void finish(pending_command& ended, result r);
 

@@ -137,6 +137,7 @@ struct holding_group : group_backend, groups::backend_clock {
 
   std::string granted = std::string("\0\0\0\0\0\0\4\0", 8);
   std::vector<completion> held;
+  std::vector<result> replies{response{}};  ///< for each round trip; the last is repeated
   time_point now;
 };
 
@@ -157,8 +158,9 @@ counts rounds_of(const std::shared_ptr<holding_group>& to, std::size_t commands,
     // In the handle, behind the completions of the round before.
     const auto complete_all = [&, is_over] {
       if (rounds.size() == slow_round) to->now += 1s;
+      const auto& replied = to->replies.at(std::min(rounds.size(), to->replies.size() - 1));
       rounds.push_back(to->held.size());
-      for (const auto& done : std::exchange(to->held, {})) done(response{});
+      for (const auto& done : std::exchange(to->held, {})) done(replied);
       is_over->set_value();
     };
     auto ended = is_over->get_future();
@@ -328,6 +330,18 @@ TEST_CASE("a group handle has more commands in flight while they are small and q
   CHECK(rounds_of(to, 150, 128U << 10U) == counts{64, 64, 22});
   to->granted.clear();  // as below level 8
   CHECK(rounds_of(to, 150, 1) == counts{64, 64, 22});
+}
+
+TEST_CASE("a group handle has fewer commands in flight after an overload or long replies") {
+  const auto to = std::make_shared<holding_group>();
+  const result applied = response{};
+  const result refused = raft::unexpected(error{error_code::refused, "no", {}});
+  const result overloaded = raft::unexpected(error{error_code::overloaded, "busy", {}});
+  to->replies = {applied, refused, overloaded, applied};
+  CHECK(rounds_of(to, 700, 1) == counts{64, 128, 256, 64, 128, 60});
+  const result long_reply = response{shared_bytes(std::string(32U << 10U, 'x')), {}, {}};
+  to->replies.assign(1, long_reply);
+  CHECK(rounds_of(to, 400, 1) == counts{64, 128, 128, 80});
 }
 
 TEST_CASE("a session takes more than 64 commands only while they total less than 4 MiB") {
