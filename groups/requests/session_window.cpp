@@ -40,7 +40,8 @@ result timed_out_in_window() {
 void session_window::add(std::string_view command, time_point deadline, completion done,
                          std::optional<raft::term> expected_term) {
   commands_.push_back({encode(oldest_ + commands_.size(), command), oldest_, deadline,
-                       expected_term, std::move(done), actors::backoff(session_pauses), command.size()});
+                       expected_term, std::move(done), actors::backoff(session_pauses),
+                       command.size()});
   ++unfinished_;
   bytes_ += command.size();
 }
