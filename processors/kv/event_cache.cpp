@@ -33,6 +33,8 @@ void event_cache::block::extend(const state_view& view, const store_record& stor
   const auto sorted = std::ssize(keys);
   while (end() < stop) {
     auto found = read_stored(view, stored, end(), stop);
+    // A failed read looks like a missing row, so `stored` and these events may be the wrong ones.
+    if (!view.read_status().ok()) throw std::runtime_error("the events cannot be read");
     if (found.empty()) throw std::runtime_error("an event is missing");
     for (std::size_t i = 0; i < found.size() && end() < stop; ++i) {
       const auto number = end();

@@ -36,7 +36,7 @@ class event_cache {
 
   /// Visits, in order, the events of `view` from the number `from` on that change a watched key.
   /// `stored` is from `view`, and still has that event. Throws std::runtime_error if a row is
-  /// missing or corrupt. Blocks, on the disk and on other polls.
+  /// missing, corrupt or unreadable. Blocks, on the disk and on other polls.
   void find(const state_view& view, const store_record& stored, std::uint64_t from,
             const watched_keys& watched, const visitor& visit);
   /// Does not block: the next find() starts over.

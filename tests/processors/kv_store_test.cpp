@@ -339,6 +339,42 @@ TEST_CASE("a poll whose read fails does not change the events of later polls") {
   CHECK(r.events(start, "c", "key") == "[+c=1]");
 }
 
+/// Fails to read the head row, and reads all others.
+class headless_view final : public state_view {
+ public:
+  explicit headless_view(const persistence::memory_state& of) : whole_(of.view()) {}
+  [[nodiscard]] std::optional<std::string> get(std::string_view key) const override {
+    if (key != "H") return whole_->get(key);
+    failure_ = {persistence::status_code::lacking, "too many open files"};
+    return std::nullopt;
+  }
+  void scan(std::string_view prefix, std::string_view from,
+            const persistence::key_visitor& visit) const override {
+    whole_->scan(prefix, from, visit);
+  }
+  [[nodiscard]] persistence::status read_status() const override { return failure_; }
+
+ private:
+  std::unique_ptr<state_view> whole_;
+  mutable persistence::status failure_;
+};
+
+TEST_CASE("a poll that cannot read the head row does not renumber the events of later polls") {
+  rig r({.event_bytes_max = 60'000});
+  r.level = codec::group_level::level_7;
+  auto after = r.record();
+  for (int number = 1; number <= 800; ++number) {
+    // The next puts drop about 80 events, which the shard row still counts.
+    if (number == 701) r.level = codec::newest_group_level;
+    r.put("a", std::to_string(number));
+  }
+  const durable::poll_query first{.actor = {"key", "a"}, .after = after, .limit = 1};
+  CHECK_THROWS(r.store.query(durable::encode(first), headless_view(*r.state)));
+  after.event = 200;
+  const auto polled = r.poll(*r.state->view(), {.actor = {"key", "a"}, .after = after, .limit = 1});
+  CHECK(rig::text_of(polled) == "[+a=200]");
+}
+
 TEST_CASE("a poll gets the events of a snapshot that has replaced wrong data") {
   rig wrong;
   rig right;
