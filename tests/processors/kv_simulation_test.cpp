@@ -1,4 +1,5 @@
 // The key-value store with the real Raft core, driver and client, under faults in virtual time.
+#include <algorithm>
 #include <catch2/catch.hpp>
 #include <map>
 
@@ -126,6 +127,48 @@ TEST_CASE("under random faults, a watch sees each transaction whole, once and in
   CHECK(ttl_changes.size() == 2 * rounds);
   CHECK(expiries.size() == rounds);
   CHECK(r.sim.await(r.client.list({.prefix = "ttl/"}))->entries.empty());
+}
+
+TEST_CASE("under random faults, a watch sees each plain put once while pages fill and go") {
+  const auto seed = GENERATE(1, 2, 3);
+  CAPTURE(seed);
+  rig r(seed);
+  const auto start = r.sim.await(r.client.current_cursor());
+  REQUIRE(start);
+  const auto put = [&r](std::size_t bytes) {
+    const std::string value(bytes, 'v');
+    return r.sim.group().propose(kv::encode(kv::put{"k", value, {}}));
+  };
+  std::vector<raft::log_index> acknowledged;
+  for (int round = 0; round < 10; ++round) {
+    std::vector<std::future<result>> sent;
+    for (std::size_t bytes = 1; bytes <= 5; ++bytes) {
+      sent.push_back(put(bytes));
+      r.sim.random_faults(1s);
+    }
+    r.sim.heal();
+    for (auto& one : sent) {
+      if (const auto done = r.sim.await(std::move(one))) acknowledged.push_back(done->index);
+    }
+    r.sim.run_for(20s);
+    const auto large = r.sim.await(put(50U << 10U));
+    REQUIRE(large);
+    acknowledged.push_back(large->index);
+  }
+  auto ended = error_code::ok;
+  const auto late = r.client.watch_key("k", *start, [&](const auto& e, const cursor&) {
+    if (!e) ended = e.error().code;
+  });
+  r.sim.run_for(20s);
+  CHECK(ended == error_code::cursor_expired);
+
+  std::vector<raft::log_index> seen;
+  for (const auto& event : r.events) {
+    REQUIRE((seen.empty() || seen.back() < event.version));
+    seen.push_back(event.version);
+  }
+  std::ranges::sort(acknowledged);
+  CHECK(std::ranges::includes(seen, acknowledged));
 }
 
 }  // namespace kv_simulation_test
