@@ -150,14 +150,21 @@ TEST_CASE("a wait that is cancelled also ends on the node that it was forwarded 
   c.place();
   c.create("tenant:a");
   c.add("tenant:a", "1");
-  const auto has_replica = [](node& n) { return n.inside().groups->find("tenant:a") != nullptr; };
+  const auto serves = [](node& n) {
+    return groups::is_served(n.inside().groups->find("tenant:a"),
+                             groups::group_entry::service::all);
+  };
+  // Neither the creation nor the write has waited for the third replica.
+  for (const auto voter : c.voters_of("tenant:a")) {
+    REQUIRE(eventually([&] { return serves(c.at(voter.value())); }));
+  }
   std::size_t forwarded = 0;
   for (auto& [id, n] : c.nodes()) {
     std::promise<result> ended;
     const auto cancel = groups::wait_for_index(
         n->group("tenant:a"), "ann", {}, {1h, consistency::linearizable, never},
         [&ended](result r) { ended.set_value(std::move(r)); });
-    const std::size_t places = has_replica(*n) ? 1 : 2;
+    const std::size_t places = serves(*n) ? 1 : 2;
     forwarded += places - 1;
     CHECK(eventually([&] { return waits_in(c, "tenant:a") == places; }));
     const auto began = std::chrono::steady_clock::now();
