@@ -110,7 +110,7 @@ using group_actor =
 
 // ---- forwarder ---------------------------------------------------------------------------------
 
-/// Another node leads the group than before.
+/// Another node leads the group than before, or the local replica has begun to serve it.
 struct leader_changed {
   std::string group;
   raft::node_id leader;
