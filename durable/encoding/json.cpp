@@ -4,8 +4,13 @@
 #include <array>
 #include <charconv>
 #include <cmath>
+#include <functional>
 #include <limits>
 #include <nlohmann/json.hpp>
+#include <span>
+#include <tuple>
+#include <utility>
+#include <vector>
 
 #include "codec/base64.hpp"
 #include "codec/bounded_json.hpp"
@@ -293,183 +298,236 @@ class json_importer {
 
 struct json_too_large {};
 
-/// Builds text instead of a tree, and counts each byte when it is first written.
+/// Writes all text into one buffer, and counts each byte once.
 class json_exporter {
  public:
-  json_exporter(const schema& active, std::size_t bytes_max, json_form form, bool is_worker,
-                retired_fields shown)
+  json_exporter(const schema& active, std::string& out, std::size_t bytes_max, json_form form,
+                bool is_worker, retired_fields shown)
       : active_(active),
+        out_(out),
         bytes_left_(bytes_max),
         form_(form),
         is_worker_(is_worker),
         shown_(shown) {}
 
-  std::string text_of(const schema_type& type, value_reader& in, const value_path& at) {
+  void write(const schema_type& type, value_reader& in, const value_path& at) {
     // Defaults add levels below the stored ones.
     at.check_depth(2 * value_depth_max);
     switch (type.kind) {
       case type_kind::nothing:
         in.nil(at);
-        return scalar(nullptr);
+        return put("null");
       case type_kind::boolean:
-        return scalar(in.boolean(at));
+        return put(in.boolean(at) ? "true" : "false");
       case type_kind::signed_integer:
       case type_kind::unsigned_integer:
-        return scalar(
-            integer_of(type, in, at, type.bits == 64 && form_.wide == int64_form::string));
+        return put_integer(type, integer_of(type, in, at));
       case type_kind::real:
-        return real_of(type.bits == 0 ? in.real(at) : shortest_double(at.to_float(in.real(at))));
+        return put_real(type.bits == 0 ? in.real(at) : shortest_double(at.to_float(in.real(at))));
       case type_kind::text:
-        return type.unit == json_unit ? json_in(in.text(at)) : string_of(in.text(at));
+        return type.unit == json_unit ? put_json(in.text(at)) : put_string(in.text(at));
       case type_kind::bytes:
-        return base64_of(in.binary(at));
+        return put_base64(in.binary(at));
       case type_kind::optional:
-        return in.take_nil() ? scalar(nullptr) : text_of(type.element.front(), in, at);
+        return in.take_nil() ? put("null") : write(type.element.front(), in, at);
       case type_kind::list:
-      case type_kind::set: {
+      case type_kind::set:
         spend(2);
-        std::string text = "[";
+        out_ += '[';
         for (std::size_t i = 0, count = in.array(at); i < count; ++i) {
-          separate(text);
-          text += text_of(type.element.front(), in, at.element(i));
+          if (i != 0) put(",");
+          write(type.element.front(), in, at.element(i));
         }
-        text += ']';
-        return text;
-      }
+        out_ += ']';
+        return;
       case type_kind::variant: {
         const auto position = in.alternative(at, type.names);
         const auto& name = type.names.at(static_cast<std::int64_t>(position));
-        member_texts members;
-        members[name] = text_of(type.element[position], in, at.field(name));
-        return object_of(members);
+        const auto object = begin_object();
+        add_member(name, [&] { write(type.element[position], in, at.field(name)); });
+        return end_object(object);
       }
       case type_kind::map: {
-        if (!type.key.empty()) return integer_map_of(type, in, at);
-        member_texts members;
+        if (!type.key.empty()) return write_integer_map(type, in, at);
+        const auto object = begin_object();
         for (auto left = in.map(at); left > 0; --left) {
           const auto key = in.text(at.field("(key)"));
-          members[key] = text_of(type.element.front(), in, at.field(key));
+          add_member(key, [&] { write(type.element.front(), in, at.field(key)); });
         }
-        return object_of(members);
+        return end_object(object);
       }
       case type_kind::structure:
-        break;
+        return write_fields(type, in, at);
     }
-    return object_of(fields_of(type, in, at));
   }
 
  private:
-  using member_texts = std::map<std::string_view, std::string>;
+  /// The place of `"name":value,` in the output.
+  struct member {
+    std::string_view name;
+    std::size_t start = 0;
+    std::size_t bytes = 0;
+    std::size_t name_bytes = 0;  ///< with its quotes and escapes
+  };
 
-  std::string real_of(double value) {
-    const bool has_names = is_worker_ || form_.detail == fidelity::exact;
-    if (!has_names || std::isfinite(value)) return scalar(value);
-    if (std::isnan(value)) return scalar("NaN");
-    return scalar(value > 0 ? "Infinity" : "-Infinity");
+  struct open_object {
+    std::size_t start = 0;  ///< in the output, after the brace
+    std::size_t first_member = 0;
+  };
+
+  static wide_integer integer_of(const schema_type& type, value_reader& in, const value_path& at) {
+    return in.integer(at, type.kind == type_kind::signed_integer, type.bits);
   }
 
-  /// A native client can send any text, which then counts as a string.
-  std::string json_in(std::string_view text) {
-    const auto parsed = read_json<nlohmann::json, value_depth_max>(text).value;
-    return parsed.is_discarded() ? string_of(text) : scalar(parsed);
-  }
-
-  nlohmann::json integer_of(const schema_type& type, value_reader& in, const value_path& at,
-                            bool is_string) const {
-    constexpr std::uint64_t exact_max = (std::uint64_t{1} << 53U) - 1;
-    const auto number = in.integer(at, type.kind == type_kind::signed_integer, type.bits);
+  /// Null if the type is not an enum, or has no name for this number.
+  static const std::string* enum_name(const schema_type& type, wide_integer number) {
     const auto named = type.names.find(static_cast<std::int64_t>(number.bits));
-    if (named != type.names.end()) return named->second;
-    const auto size = number.is_negative ? 0 - number.bits : number.bits;
-    if (is_string || (is_worker_ && size > exact_max)) return number.text();
-    if (number.is_negative) return static_cast<std::int64_t>(number.bits);
-    return number.bits;
+    return named == type.names.end() ? nullptr : &named->second;
   }
 
   /// Keeps the numeric order of the keys.
-  std::string integer_map_of(const schema_type& type, value_reader& in, const value_path& at) {
+  void write_integer_map(const schema_type& type, value_reader& in, const value_path& at) {
     const auto count = in.map(at);
-    spend(2 + count);
-    std::string text = "{";
+    spend(2 + count);  // braces and colons
+    out_ += '{';
     for (std::size_t i = 0; i < count; ++i) {
-      const auto key = integer_of(type.key.front(), in, at.field("(key)"), true);
-      separate(text);
-      text.append(scalar(key)).append(":");
-      text += text_of(type.element.front(), in, at.field(key.get_ref<const std::string&>()));
+      const auto number = integer_of(type.key.front(), in, at.field("(key)"));
+      const auto* const name = enum_name(type.key.front(), number);
+      const auto key = name != nullptr ? *name : number.text();
+      if (i != 0) put(",");
+      put_string(key);
+      out_ += ':';
+      write(type.element.front(), in, at.field(key));
     }
-    text += '}';
-    return text;
+    out_ += '}';
   }
 
-  member_texts fields_of(const schema_type& type, value_reader& in, const value_path& at) {
+  void write_fields(const schema_type& type, value_reader& in, const value_path& at) {
     const auto& fields = active_.structs.at(type.name);
     const bool shows_unset = form_.detail == fidelity::exact && in.is_partial_struct();
-    member_texts members;
+    const auto object = begin_object();
     for (auto left = in.map(at); left > 0; --left) {
       const auto name = in.text(at.field("(name)"));
       const auto field = fields.find(name);
       if (field == fields.end() && name == undone_field) {
-        members["undone"] = text_of({type_kind::boolean}, in, at.field(name));
+        add_member("undone", [&] { write({type_kind::boolean}, in, at.field(name)); });
       } else if (field == fields.end() ||
                  (field->second.is_retired && shown_ == retired_fields::none)) {
         in.skip(at.field(name));
       } else {
-        members[name] = text_of(field->second.type, in, at.field(name));
+        add_member(name, [&] { write(field->second.type, in, at.field(name)); });
       }
     }
     // A client may not know the defaults.
-    if (shows_unset && is_worker_) return members;
+    if (!shows_unset || !is_worker_) add_defaults(object, fields, shows_unset, at);
+    end_object(object);
+  }
+
+  void add_defaults(const open_object& object, const by_name<schema_field>& fields,
+                    bool shows_unset, const value_path& at) {
+    sort_members(object);
+    const auto stored_end = members_.size();
+    auto stored = object.first_member;
     nlohmann::json unset;
     for (const auto& [name, field] : fields) {
-      if (field.is_retired || members.contains(name)) continue;
+      while (stored < stored_end && members_[stored].name < name) ++stored;
+      if (field.is_retired || (stored < stored_end && members_[stored].name == name)) continue;
       value_reader default_value(field.default_value.view());
-      members[name] = text_of(field.type, default_value, at.field(name));
+      add_member(name, [&] { write(field.type, default_value, at.field(name)); });
       if (shows_unset) unset.push_back(name);
     }
-    if (!unset.empty()) members["$unset"] = scalar(unset);
-    return members;
+    if (!unset.empty()) add_member("$unset", [&] { put_tree(unset); });
   }
 
-  std::string object_of(const member_texts& members) {
-    spend(2 + members.size());  // braces and colons
-    std::string text = "{";
-    for (const auto& [name, value] : members) {
-      separate(text);
-      text.append(string_of(name)).append(":").append(value);
+  open_object begin_object() {
+    out_ += '{';
+    return {out_.size(), members_.size()};
+  }
+
+  /// end_object() counts the name, because a later member may replace this one.
+  void add_member(std::string_view name, const auto& write_value) {
+    const auto start = out_.size();
+    append_text(out_, name);
+    const auto name_bytes = out_.size() - start;
+    out_ += ':';
+    write_value();
+    out_ += ',';
+    members_.push_back({name, start, out_.size() - start, name_bytes});
+  }
+
+  /// Puts them in name order, and keeps the last of those with the same name.
+  void sort_members(const open_object& object) {
+    const auto all = std::span(members_).subspan(object.first_member);
+    if (std::ranges::adjacent_find(all, std::greater_equal(), &member::name) == all.end()) return;
+    std::ranges::sort(all, [](const member& a, const member& b) {
+      return std::tie(a.name, b.start) < std::tie(b.name, a.start);
+    });
+    const auto kept = all.size() - std::ranges::unique(all, {}, &member::name).size();
+    unsorted_.assign(out_, object.start);
+    out_.resize(object.start);
+    for (auto& one : all.first(kept)) {
+      const auto from = std::exchange(one.start, out_.size()) - object.start;
+      out_.append(unsorted_, from, one.bytes);
     }
-    text += '}';
-    return text;
+    members_.resize(object.first_member + kept);
   }
 
-  std::string string_of(std::string_view value) {
-    std::string text;
-    text.reserve(value.size() + 2);
-    append_text(text, value);
+  void end_object(const open_object& object) {
+    sort_members(object);
+    const auto all = std::span(members_).subspan(object.first_member);
+    spend(all.empty() ? 2 : 1);  // the closing brace replaces the last comma
+    for (const auto& one : all) spend(one.name_bytes + 2);
+    if (!all.empty()) out_.pop_back();
+    out_ += '}';
+    members_.resize(object.first_member);
+  }
+
+  void put_integer(const schema_type& type, wide_integer number) {
+    if (const auto* const name = enum_name(type, number)) return put_string(*name);
+    constexpr std::uint64_t exact_max = (std::uint64_t{1} << 53U) - 1;
+    const auto size = number.is_negative ? 0 - number.bits : number.bits;
+    const bool is_string =
+        (type.bits == 64 && form_.wide == int64_form::string) || (is_worker_ && size > exact_max);
+    is_string ? put_string(number.text()) : put(number.text());
+  }
+
+  void put_real(double value) {
+    if (std::isfinite(value)) {
+      // What dump() calls, after it has allocated a serializer and asked for the locale.
+      std::array<char, 64> text{};
+      return put({text.data(), nlohmann::detail::to_chars(text.data(), &text.back(), value)});
+    }
+    if (!is_worker_ && form_.detail != fidelity::exact) return put("null");
+    if (std::isnan(value)) return put_string("NaN");
+    put_string(value > 0 ? "Infinity" : "-Infinity");
+  }
+
+  /// A native client can send any text, which then counts as a string.
+  void put_json(std::string_view text) {
+    const auto parsed = read_json<nlohmann::json, value_depth_max>(text).value;
+    parsed.is_discarded() ? put_string(text) : put_tree(parsed);
+  }
+
+  void put_tree(const nlohmann::json& value) {
+    put(value.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace));
+  }
+
+  void put_string(std::string_view value) {
+    const auto start = out_.size();
+    append_text(out_, value);
+    spend(out_.size() - start);
+  }
+
+  void put_base64(std::string_view bytes) {
+    spend((bytes.size() + 2) / 3 * 4 + 2);
+    out_ += '"';
+    codec::append_base64(out_, bytes);
+    out_ += '"';
+  }
+
+  void put(std::string_view text) {
     spend(text.size());
-    return text;
-  }
-
-  std::string base64_of(std::string_view bytes) {
-    const auto size = (bytes.size() + 2) / 3 * 4 + 2;
-    spend(size);
-    std::string text = "\"";
-    text.reserve(size);
-    codec::append_base64(text, bytes);
-    text += '"';
-    return text;
-  }
-
-  std::string scalar(const nlohmann::json& value) {
-    auto text = value.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-    spend(text.size());
-    return text;
-  }
-
-  /// Adds a comma, unless `text` has only its opening bracket.
-  void separate(std::string& text) {
-    if (text.size() == 1) return;
-    spend(1);
-    text += ',';
+    out_ += text;
   }
 
   void spend(std::size_t bytes) {
@@ -478,10 +536,13 @@ class json_exporter {
   }
 
   const schema& active_;
+  std::string& out_;
   std::size_t bytes_left_;
   json_form form_;
   bool is_worker_;
   retired_fields shown_;
+  std::vector<member> members_;  ///< of all open objects, the innermost last
+  std::string unsorted_;         ///< only to reuse its memory
 };
 
 raft::unexpected<error> text_too_long(std::string_view text) {
@@ -512,7 +573,9 @@ raft::expected<std::string, error> export_json(const schema& active, const schem
                                                retired_fields shown) {
   try {
     value_reader in(bytes);
-    auto text = json_exporter(active, bytes_max, form, is_worker, shown).text_of(type, in, {});
+    std::string text;
+    text.reserve(std::min(bytes.size() / 2 * 3, bytes_max));  // enough for Base64
+    json_exporter(active, text, bytes_max, form, is_worker, shown).write(type, in, {});
     in.finish();
     return text;
   } catch (const json_too_large&) {

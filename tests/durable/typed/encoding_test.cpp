@@ -200,6 +200,26 @@ TEST_CASE("a string as JSON has each byte as the JSON library writes it") {
   }
 }
 
+TEST_CASE("a double as JSON has the digits that the JSON library writes") {
+  const schema none;
+  for (const double number : {0.0, -0.0, 1.0, 0.1, -2.5e-5, 1e15, 1e21, 5e-324, -1.7e308}) {
+    CHECK(value_to_json(none, {type_kind::real}, encode_value(number)).value() ==
+          nlohmann::json(number).dump());
+  }
+}
+
+TEST_CASE("JSON has members in name order, and the last of a repeated name, at every level") {
+  const auto [all, type] = describe_type<std::map<std::string, point>>();
+  // {b: {y: 2, x: 3, y: 4}, a: {x: 5}, "": {}, a: {y: 6}}
+  const std::string bytes =
+      "\x84\xa1\x62\x83\xa1y\x02\xa1x\x03\xa1y\x04\xa1\x61\x81\xa1x\x05\xa0\x80"
+      "\xa1\x61\x81\xa1y\x06";
+  CHECK(value_to_json(all, type, bytes).value() ==
+        R"({"":{"x":1,"y":0},"a":{"x":1,"y":6},"b":{"x":3,"y":4}})");
+  CHECK(value_to_json(all, type, "\x80", 2).value() == "{}");
+  CHECK_FALSE(value_to_json(all, type, "\x80", 1));
+}
+
 TEST_CASE("a string that is not UTF-8 and a NaN still give valid JSON") {
   const schema none;
   CHECK(*value_to_json(none, {type_kind::text}, encode_value(std::string("a\xff"))) ==
