@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <bit>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -176,7 +177,10 @@ rocksdb::Options options_for(const state_store_options& wanted) {
   // prefix is a true state: its applied index says from where to replay.
   options.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
   auto table = portable_table_options();
-  table.block_cache = rocksdb::NewLRUCache(wanted.block_cache_bytes);
+  // A block is cached only if it fits into one shard. By default a shard may have 512 KiB.
+  constexpr std::uint64_t shard_bytes_min = 4U << 20U;
+  const auto shards = std::clamp<std::uint64_t>(wanted.block_cache_bytes / shard_bytes_min, 1, 64);
+  table.block_cache = rocksdb::NewLRUCache(wanted.block_cache_bytes, std::bit_width(shards) - 1);
   options.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return options;
 }

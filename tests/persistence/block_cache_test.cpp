@@ -19,11 +19,11 @@ constexpr std::uint64_t row_bytes = 1'024;
 constexpr std::uint64_t cache_rows = 1'024;
 
 std::shared_ptr<group_state> group_with_rows(state_store& store, raft::group_id id,
-                                             std::uint64_t rows) {
+                                             std::uint64_t rows, std::uint64_t bytes = row_bytes) {
   auto state = store.open_group(id, voters_of({1})).value();
   const auto batch = state->begin();
   for (std::uint64_t i = 0; i < rows; ++i) {
-    batch->put(std::to_string(i), std::string(row_bytes, 'v'));
+    batch->put(std::to_string(i), std::string(bytes, 'v'));
   }
   REQUIRE(batch->commit({next(state->applied()), raft::term{1}, {}}).ok());
   return state;
@@ -56,6 +56,21 @@ TEST_CASE("a scan that exceeds the cache does not evict blocks that were read re
     REQUIRE(misses_of_scan(*large) > cache_rows);
   }
   CHECK(misses_of_scan(*small) == 0);
+}
+
+TEST_CASE("a row of 1 MiB is read from its file only once") {
+  const scratch_directory directory;
+  state_store_options options;
+  options.path = directory.path() + "/state";
+  {
+    const auto store = state_store::open(options).value();
+    group_with_rows(*store, raft::group_id{1}, 1, 1U << 20U);
+    REQUIRE(store->flush().ok());
+  }
+  const auto store = state_store::open(options).value();
+  const auto state = store->open_group(raft::group_id{1}, voters_of({1})).value();
+  misses_of_scan(*state);
+  CHECK(misses_of_scan(*state) == 0);
 }
 
 }  // namespace
