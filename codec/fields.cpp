@@ -23,7 +23,6 @@ class field_writer::appender {
 
  private:
   [[gnu::noinline]] static void extend(field_writer& to, std::string_view bytes) {
-    constexpr std::size_t spare_bytes_max = 256;  // resize() fills them
     to.out_.resize(to.size_);
     to.size_ = to.out_.append(bytes).size();
     to.out_.resize(std::min(to.out_.capacity(), to.size_ + spare_bytes_max));

@@ -45,7 +45,10 @@ inline constexpr std::string_view extra_fields_text = "payload: has more fields 
 
 class field_writer {
  public:
-  explicit field_writer(std::size_t reserved_bytes = 0) { out_.reserve(reserved_bytes); }
+  explicit field_writer(std::size_t reserved_bytes = 0)
+      : out_(reserved_bytes <= spare_bytes_max ? reserved_bytes : 0, '\0') {
+    if (reserved_bytes > spare_bytes_max) out_.reserve(reserved_bytes);
+  }
 
   // What a field list calls.
   template <class T, class Rule = as::plain>
@@ -74,6 +77,8 @@ class field_writer {
 
  private:
   class appender;
+
+  static constexpr std::size_t spare_bytes_max = 256;  ///< a string has to fill them
 
   std::string out_;  ///< the first size_ bytes are written; the rest is space for the next values
   std::size_t size_ = 0;

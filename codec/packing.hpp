@@ -16,7 +16,10 @@ namespace troupe::codec {
 /// What msgpack::packer wants of a stream.
 struct string_sink {
   std::string& out;
-  void write(const char* data, std::size_t size) { out.append(data, size); }
+  void write(const char* data, std::size_t size) {
+    if (size == 1) return out.push_back(*data);  // inlined, unlike append()
+    out.append(data, size);
+  }
 };
 
 using string_packer = msgpack::packer<string_sink>;

@@ -367,11 +367,13 @@ std::string encode_request(const Variant& request, std::size_t first, std::size_
   return bytes;
 }
 
+/// `request` has its default value.
 template <class Variant, std::size_t Index = 0>
 void read_alternative(codec::field_reader& r, std::size_t alternative, Variant& request) {
   if constexpr (Index < std::variant_size_v<Variant>) {
     if (alternative != Index) return read_alternative<Variant, Index + 1>(r, alternative, request);
-    fields(r, request.template emplace<Index>());
+    if (request.index() != Index) request.template emplace<Index>();
+    fields(r, std::get<Index>(request));
     r.finish();
   }
 }
@@ -470,14 +472,14 @@ void as_shard_set::read(codec::field_reader& r, std::string_view field,
 }
 
 std::string to_string(const event_cursor& cursor) {
-  std::string text;
+  constexpr std::size_t digits_max = 16;
+  std::array<char, 3 * (digits_max + 1)> text{};
+  auto* end = text.data();
   for (const auto part : {cursor.epoch, cursor.history, cursor.event}) {
-    std::array<char, 16> digits{};
-    if (!text.empty()) text += '-';
-    text.append(digits.data(),
-                std::to_chars(digits.data(), digits.data() + digits.size(), part, 16).ptr);
+    end = std::to_chars(end, end + digits_max, part, 16).ptr;
+    *end++ = '-';
   }
-  return text;
+  return {text.data(), end - 1};
 }
 
 raft::expected<event_cursor, error> parse_cursor(std::string_view text) {
@@ -550,16 +552,20 @@ std::string encode(const shard_query& query) {
 }
 
 raft::expected<stamped_command, error> decode_command(std::string_view bytes) {
+  // Every path returns it, so it never moves.
+  raft::expected<stamped_command, error> decoded(std::in_place);
   const auto alternative = command_alternative(bytes);
-  if (!alternative) return malformed("header: is not that of an actor command");
-  stamped_command decoded{{codec::load_big_endian<std::uint64_t>(&bytes[stamp_time_offset]),
-                           codec::load_big_endian<std::uint64_t>(&bytes[stamp_origin_offset])},
-                          {}};
+  if (!alternative) {
+    decoded = malformed("header: is not that of an actor command");
+    return decoded;
+  }
+  decoded->stamp = {codec::load_big_endian<std::uint64_t>(&bytes[stamp_time_offset]),
+                    codec::load_big_endian<std::uint64_t>(&bytes[stamp_origin_offset])};
   codec::field_reader r(bytes.substr(command_header_bytes));
   // So that adding a duration cannot overflow.
-  r.require(decoded.stamp.time_ms < std::uint64_t{1} << 62U, "stamp: is too far in the future");
-  read_alternative(r, *alternative, decoded.command);
-  if (!r.ok()) return malformed(r.error().what);
+  r.require(decoded->stamp.time_ms < std::uint64_t{1} << 62U, "stamp: is too far in the future");
+  read_alternative(r, *alternative, decoded->command);
+  if (!r.ok()) decoded = malformed(r.error().what);
   return decoded;
 }
 

@@ -343,9 +343,10 @@ std::string encode_fields(const Record& record) {
 template <class Record>
 raft::expected<Record, error> decode_fields(std::string_view bytes) {
   codec::field_reader r(bytes);
-  auto record = r.read<Record>();
+  raft::expected<Record, error> record(std::in_place);  // every path returns it, so it never moves
+  fields(r, *record);
   r.finish();
-  if (!r.ok()) return raft::unexpected(error{error_code::invalid_argument, r.error().what, {}});
+  if (!r.ok()) record = raft::unexpected(error{error_code::invalid_argument, r.error().what, {}});
   return record;
 }
 

@@ -2,6 +2,7 @@
 // Give way to the standard's as soon as every supported compiler has it.
 #pragma once
 
+#include <concepts>
 #include <iosfwd>
 #include <string>
 #include <type_traits>
@@ -44,6 +45,9 @@ class [[nodiscard]] expected {
   expected(From&& value)  // NOLINT(bugprone-forwarding-reference-overload)
       : held_(std::in_place_index<0>, converted(std::forward<From>(value))) {}
   expected(unexpected<E> failed) : held_(std::in_place_index<1>, std::move(failed).error()) {}
+  /// Holds `T()`, for a caller that fills it in place. A template, so that `{}` never selects it.
+  template <std::same_as<std::in_place_t> Tag>
+  explicit expected(Tag /*tag*/) : held_(std::in_place_index<0>) {}
 
   [[nodiscard]] bool has_value() const { return held_.index() == 0; }
   explicit operator bool() const { return has_value(); }

@@ -34,13 +34,14 @@ raft::expected<handler_output, error> run_handler(const app_definition& app,
   }
   auto response = handler.invoke(object.get(), c, input);
   if (!response) return raft::unexpected(as_rejection(std::move(response).error(), actor));
-  handler_output output{*std::move(response), {}};
-  if (handler.is_query) return output;
+  if (handler.is_query) return handler_output{*std::move(response), {}};
   value_facts facts;
-  output.state = encode_or_fail("the actor's state", type, object.get(), &facts);
-  output.field_set_after_destroy = c.field_set_after_destroy();
-  if (facts.is_exact) output.decoded = {std::move(object), type.object_bytes + facts.heap_bytes};
-  return output;
+  // The members are initialized in order, so the object is encoded before it moves.
+  return handler_output{
+      *std::move(response), encode_or_fail("the actor's state", type, object.get(), &facts),
+      c.field_set_after_destroy(),
+      facts.is_exact ? decoded_actor{std::move(object), type.object_bytes + facts.heap_bytes}
+                     : decoded_actor{}};
 }
 
 }  // namespace troupe::durable

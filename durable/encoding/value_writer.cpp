@@ -105,6 +105,10 @@ value_writer::open_struct value_writer::begin_struct() {
 void value_writer::end_struct(const open_struct& in) {
   value_writer header;
   header.map(in.fields);
+  if (header.out_.size() == 1) {
+    out_[in.start] = header.out_.front();
+    return;
+  }
   out_.replace(in.start, 1, header.out_);
 }
 

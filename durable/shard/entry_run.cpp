@@ -6,6 +6,7 @@
 
 #include "actors/channels/closing_notice.hpp"
 #include "codec/applied_level.hpp"
+#include "codec/big_endian.hpp"
 #include "codec/checksum.hpp"
 #include "codec/feature.hpp"
 #include "durable/shard/handlers/call_record.hpp"
@@ -27,12 +28,13 @@ namespace troupe::durable {
 namespace {
 
 std::string id_of_entry(std::string_view group, const command& entry, const leader_stamp& stamp) {
-  std::string id;
-  id.reserve(4 * sizeof(std::uint64_t) + group.size());
+  std::string id(4 * sizeof(std::uint64_t) + group.size(), '\0');
+  auto* at = id.data();
   for (const auto part : {stamp.origin, entry.term.value(), entry.index.value(), stamp.time_ms}) {
-    append_number(id, part);
+    codec::store_big_endian(part, at);
+    at += sizeof part;
   }
-  id.append(group);
+  std::ranges::copy(group, at);
   return id;
 }
 
@@ -207,12 +209,13 @@ reply entry_run::operator()(const declare_command& declare) {
     if (w_.supports(codec::feature::inboxes)) {
       w_.record.status.backlogs.retry_position = w_.record.status.position;
     }
-    declared_ = decode_schema(w_.batch.get(row_key(row_kind::schema)).value()).value();
-    w_.active = &declared_;
-    w_.mode = shard_mode::of(w_.record.status.level, w_.mode.has_workers, has_live_runs(declared_));
-    adopt(declared_);
-    drain_removed_types(w_, active_, declared_);
-    if (w_.mode.has_live_runs) offer_inboxes_to_engine(w_, declared_);
+    const auto& declared =
+        declared_.emplace(decode_schema(w_.batch.get(row_key(row_kind::schema)).value()).value());
+    w_.active = &declared;
+    w_.mode = shard_mode::of(w_.record.status.level, w_.mode.has_workers, has_live_runs(declared));
+    adopt(declared);
+    drain_removed_types(w_, active_, declared);
+    if (w_.mode.has_live_runs) offer_inboxes_to_engine(w_, declared);
   }
   if (w_.mode.has_workers) w_.record.status.version = w_.record.status.schema_version;
   return finish_with_status();

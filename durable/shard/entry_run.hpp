@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <utility>
@@ -82,7 +83,7 @@ class entry_run {
   const run_scope scope_;
   work_run work_;
   std::vector<actor_address> set_aside_;
-  schema declared_;  ///< by this entry
+  std::optional<schema> declared_;  ///< by this entry
   bool is_new_epoch_;
   bool has_written_ = false;
 };

@@ -31,7 +31,8 @@
 namespace troupe::durable {
 namespace {
 
-constexpr std::size_t reserved_reports_max = 64;
+/// Divided among an app's shards.
+constexpr std::size_t reserved_reports_max = 4096;
 
 error no_cluster_time(const std::string& app) {
   return {error_code::no_leader, "the leader of app " + app + " has no cluster time yet", {}};
@@ -317,6 +318,8 @@ void shard::drop_caches() {
 
 shard_write shard::begin_write(cached_batch& batch, entry_memory& memory) {
   shard_write w{batch, limits_, batch.shard()};
+  uncommitted_.handlers.resize(kept_reports_);
+  w.reports = &uncommitted_.handlers;
   w.unrecorded = &memory.unrecorded;
   w.decoded = &memory.caches->decoded;
   w.history = history_.get();
@@ -345,7 +348,11 @@ reply shard::apply(const command& entry, state_batch& rows) {
     return reply::refused("an operator skipped this command");
   }
   const auto memory = memory_for_entry();
-  cached_batch batch(rows, memory->caches->stored, entry.index);
+  auto& cache = memory->caches->stored;
+  const auto* const call = std::get_if<call_command>(&sent->command);
+  const auto actor_hash =
+      call == nullptr ? 0U : cache.rows.prefetch_set(actor_key(call->actor.type, call->actor.key));
+  cached_batch batch(rows, cache, entry.index);
   auto w = begin_write(batch, *memory);
   // Before the conflict, which a restore may be meant to end.
   const auto* const restore = std::get_if<restore_command>(&sent->command);
@@ -366,19 +373,16 @@ reply shard::apply(const command& entry, state_batch& rows) {
       entry_run(*app_, group_, *active, w, entry, sent->stamp, false).pause_again(kept);
     }
     has_written_ = true;
-    uncommitted_.status = w.record.status;
     uncommitted_.is_reloaded = true;
-    batch.keep(w.record);
-    return reply::ok(encode_reply(reported(w.record.status)));
+    batch.keep(std::move(w.record));
+    return reply::ok(encode_reply(reported(batch.shard().status)));
   }
   if (applied_->conflict.code != error_code::ok) throw schema_conflict(applied_->conflict.message);
   const auto active = applied_->active;  // an abandoned handler may outlive applied_
   w.active = active.get();
   auto problem = check_running(*app_, w, *sent);
   if (problem.code != error_code::ok) {
-    if (const auto* call = std::get_if<call_command>(&sent->command)) {
-      return failed_reply(refusal_of(*call, w, std::move(problem)));
-    }
+    if (call != nullptr) return failed_reply(refusal_of(*call, w, std::move(problem)));
     const bool is_done = sent->stamp.time_ms != 0 && is_for_backup(w.record.status, sent->command);
     return is_done ? reply::ok(encode_reply(w.record.status)) : failed_reply(std::move(problem));
   }
@@ -410,6 +414,7 @@ reply shard::apply(const command& entry, state_batch& rows) {
       first != nullptr && w.record.status.schema_version == 0) {
     for (const auto& type : first->paused) set_type_paused(w.record.status, type, true);
   }
+  if (call != nullptr) cache.rows.prefetch_row(actor_hash);
   auto response = std::visit(current, sent->command);
   if (response.success && current.has_written()) end_write(w, batch);
   return response;
@@ -458,15 +463,12 @@ reply shard::apply_mail(const command& entry, state_batch& rows) {
 void shard::end_write(shard_write& w, cached_batch& batch) {
   if (!applied_->is_of(w.record)) applied_ = schema_of(w.record, batch);
   has_written_ = true;
-  uncommitted_.status = w.record.status;
   uncommitted_.is_reloaded = uncommitted_.is_reloaded || w.summary.is_reloaded;
   uncommitted_.dead_letters_added += w.summary.dead_letters_added;
   uncommitted_.dead_letters_dropped += w.summary.dead_letters_dropped;
   if (on_commit_) {
     std::ranges::move(w.summary.ended_runs, std::back_inserter(uncommitted_.ended_runs));
     std::ranges::move(w.summary.paused, std::back_inserter(uncommitted_.paused));
-    std::move(w.summary.handlers.begin(), w.summary.handlers.end(),
-              std::back_inserter(uncommitted_.handlers));
   }
   if (app_->has_workers) {
     auto& turns = uncommitted_.turns;
@@ -475,7 +477,9 @@ void shard::end_write(shard_write& w, cached_batch& batch) {
     std::ranges::move(w.summary.turns.calls, std::back_inserter(turns.calls));
     std::ranges::move(w.summary.turns.runs, std::back_inserter(turns.runs));
   }
-  batch.keep(w.record);  // last, because an exception undoes the entry
+  // Last, because an exception undoes the entry.
+  if (on_commit_) kept_reports_ = uncommitted_.handlers.size();
+  batch.keep(std::move(w.record));
 }
 
 reply shard::query(std::string_view request, const state_view& view) const {
@@ -542,12 +546,15 @@ void shard::loaded(const state_view& view) {
   drop_caches();
   const auto record = load_record(view);
   uncommitted_ = {.status = record.status, .is_reloaded = true};
+  kept_reports_ = 0;
   has_written_ = true;
   applied_ = schema_of(record, view);
   committed();
 }
 
 void shard::committed() {
+  uncommitted_.handlers.resize(std::exchange(kept_reports_, 0));
+  if (has_written_ && memory_->caches) uncommitted_.status = memory_->caches->stored.record.status;
   if (tenant_.memory && memory_->caches) {
     kept_caches_ = memory_->caches;
     tenant_.memory->keep(std::move(memory_->caches));
@@ -563,11 +570,12 @@ void shard::committed() {
   summary.version.has_live_runs = applied_->has_live_runs;
   summary.version.described = applied_->earlier ? applied_->earlier : applied_->active;
   summary.status.unrecorded = memory_->unrecorded.first();
-  // The next batch is likely to be as large, but most tenants will be idle.
-  if (tenant_.name.empty()) {
-    uncommitted_.handlers.reserve(std::min(summary.handlers.size(), reserved_reports_max));
-  }
   if (on_commit_) on_commit_(summary);
+  // The next batch is likely to be as large, but most tenants will be idle.
+  if (tenant_.name.empty() && summary.handlers.capacity() <= reserved_reports_max / place_.count) {
+    summary.handlers.clear();
+    uncommitted_.handlers = std::move(summary.handlers);
+  }
 }
 
 std::shared_ptr<const schema> shard::active_schema() const {

@@ -122,7 +122,10 @@ class shard : public processor {
   std::uint64_t (*handler_clock_)() = nullptr;
   std::shared_ptr<entry_memory> memory_;
   std::weak_ptr<entry_caches> kept_caches_;  ///< by the tenant_memory, between commits
+  /// It gets its status only in committed(), from the cache.
   commit_summary uncommitted_;
+  /// How many of its handlers are from entries that have succeeded.
+  std::size_t kept_reports_ = 0;
   bool has_written_ = false;                       ///< since the last commit
   std::shared_ptr<const checked_schema> applied_;  ///< as of the last entry
   mutable std::mutex mutex_;

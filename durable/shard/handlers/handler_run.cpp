@@ -85,15 +85,15 @@ handler_run::handler_run(const run_scope& scope, const actor_address& actor,
       timer_count_(record_.timers) {}
 
 run_result handler_run::invoke(const actor_definition& type, const handler_definition& handler,
-                               handler_input input) {
+                               handler_input&& input) {
   const actors::handler_call running({actor_.type, actor_.key, handler.name});
-  auto result = run_or_fail(type, handler, std::move(input));
+  auto result = run_or_fail(type, handler, input);
   tables_.hold_back_on_conflict();
   return result;
 }
 
 run_result handler_run::run_or_fail(const actor_definition& type, const handler_definition& handler,
-                                    handler_input input) {
+                                    handler_input& input) {
   input.state = record_.state;
   const bool may_migrate =
       !type.has_private_migrate || scope_.mode.supports(codec::feature::private_migrations);

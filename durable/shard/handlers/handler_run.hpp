@@ -70,7 +70,7 @@ class handler_run final : public live_backend {
   /// Call it once. Throws only if this machine is out of memory or file descriptors, or
   /// schema_conflict if this replica's program misreads a table.
   run_result invoke(const actor_definition& type, const handler_definition& handler,
-                    handler_input input);
+                    handler_input&& input);
   /// Instead of invoke(), for a result that has passed check_result().
   run_result adopt(const item_result& given, std::uint32_t worker_version);
   // Instead of invoke(), for the engine of a worker app. In live_runs.cpp.
@@ -156,7 +156,7 @@ class handler_run final : public live_backend {
   };
 
   run_result run_or_fail(const actor_definition& type, const handler_definition& handler,
-                         handler_input input);
+                         handler_input& input);
   /// Counts `added` bytes in place of `replaced` against the handler's limit.
   void charge(std::uint64_t added, std::uint64_t replaced = 0);
   [[nodiscard]] std::uint64_t hash(char purpose, std::uint64_t number) const;

@@ -126,7 +126,7 @@ std::string work_run::link_after(const std::string& link, std::uint64_t span) co
 }
 
 run_result work_run::invoke(handler_run& run, const actor_definition& type,
-                            const handler_definition& handler, handler_input input) {
+                            const handler_definition& handler, handler_input&& input) {
   if (!is_skipped_) {
     auto result = run.invoke(type, handler, std::move(input));
     if (w_.handler_clock != nullptr) elapsed_ms_ = w_.handler_clock() - clock_ms_;
@@ -182,7 +182,7 @@ void work_run::conclude(handler_run& run, const run_result& result, handler_repo
   } else if (result.how == handler_report::result::failed) {
     report.exception = result.failure.message;
   }
-  w_.summary.handlers.push_back(std::move(report));
+  w_.reports->push_back(std::move(report));
   if (run.revision() != 0) pause_with_type(run.actor());
 }
 
@@ -195,8 +195,8 @@ raft::expected<call_reply, error> work_run::run_call(const call_command& call,
   run.set_trace(link_after(call.trace, span));
   auto result = invoke_call(run, call, target);
   if (result.how == handler_report::result::returned) {
-    problem = admit_call(w_, run);
-    if (problem.code != error_code::ok) return raft::unexpected(std::move(problem));
+    auto full = admit_call(w_, run);
+    if (full.code != error_code::ok) return raft::unexpected(std::move(full));
   }
   conclude(run, result,
            {.actor = call.actor, .name = call.name, .trace = call.trace, .span = span});
@@ -490,7 +490,7 @@ void work_run::delete_actor(const actor_address& actor, const char* why) {
   mark_destroyed(w_, actor);
   forget_owed_answers(w_, actor);
   if (exists) {
-    w_.summary.handlers.push_back({.actor = actor, .name = why, .has_changed = true});
+    w_.reports->push_back({.actor = actor, .name = why, .has_changed = true});
   }
 }
 

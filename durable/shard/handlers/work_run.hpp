@@ -103,7 +103,7 @@ class work_run {
   [[nodiscard]] std::uint64_t span_of_next_handler(const std::string& link) const;
   [[nodiscard]] std::string link_after(const std::string& link, std::uint64_t span) const;
   run_result invoke(handler_run& run, const actor_definition& type,
-                    const handler_definition& handler, handler_input input);
+                    const handler_definition& handler, handler_input&& input);
   run_result invoke_engine(handler_run& run, const work_item& item);
   run_result invoke_call(handler_run& run, const call_command& call, const public_handler& target);
   [[nodiscard]] bool retries_exceptions(const work_item& item) const;

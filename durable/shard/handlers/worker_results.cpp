@@ -195,7 +195,7 @@ void work_run::note_retry(const actor_address& actor, const item_result& given) 
   written_bytes_ += size_of(first);
   if (is_obsolete(w_.batch, first)) return;
   if (is_place_of_timer(first)) first = find_timer(w_.batch, actor, first.timer_name).value();
-  w_.summary.handlers.push_back(
+  w_.reports->push_back(
       {.actor = actor,
        .name = first.kind == work_kind::response ? "response" : first.name,
        .how = handler_report::result::failed,

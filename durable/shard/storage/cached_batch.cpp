@@ -33,8 +33,8 @@ cached_batch::cached_batch(state_batch& stored, shard_cache& cache, raft::log_in
   cache.is_valid = row.has_value();
 }
 
-void cached_batch::keep(const shard_record& record) {
-  cache_.record = record;
+void cached_batch::keep(shard_record&& record) {
+  cache_.record = std::move(record);
   cache_.is_valid = true;
 }
 

@@ -35,10 +35,10 @@ class cached_batch final : public state_batch, public persistence::discards_pref
   /// For the entry at `index`. The references must outlive it.
   cached_batch(state_batch& stored, shard_cache& cache, raft::log_index index);
 
-  /// As of the start of the entry.
+  /// As of the start of the entry, until keep().
   [[nodiscard]] const shard_record& shard() const { return cache_.record; }
   /// After an entry that succeeded and wrote this record.
-  void keep(const shard_record& record);
+  void keep(shard_record&& record);
 
   [[nodiscard]] std::optional<std::string> get(std::string_view key) const override;
   void scan(std::string_view prefix, std::string_view from,

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "codec/checksum.hpp"
+#include "codec/prefetch.hpp"
 
 namespace troupe::durable {
 namespace {
@@ -57,6 +58,23 @@ void row_cache::erase(std::string_view key) {
 
 void row_cache::clear() {
   *this = row_cache(bytes_max_);
+}
+
+std::uint32_t row_cache::prefetch_set(std::string_view key) const {
+  const auto hash = hash_of_row(key);
+  const void* const set = &sets_[hash & (sets_.size() - 1)];
+  codec::prefetch({static_cast<const char*>(set), sizeof(row_set)});
+  return hash;
+}
+
+void row_cache::prefetch_row(std::uint32_t hash) const {
+  for (const auto& r : sets_[hash & (sets_.size() - 1)]) {
+    if (r.hash != hash || !r.bytes) continue;
+    const std::string_view stored(r.bytes.get(), std::size_t{r.key_bytes} + r.value_bytes);
+    codec::prefetch(stored);
+    __builtin_prefetch(stored.data() + stored.size());  // even a short row may span two lines
+    return;
+  }
 }
 
 row_cache::row& row_cache::free_slot(std::uint32_t hash) {

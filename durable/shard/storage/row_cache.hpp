@@ -28,6 +28,11 @@ class row_cache {
   void erase(std::string_view key);
   void clear();
 
+  // Those two misses can overlap with other work: call these in order, some time apart.
+  /// Returns the key's hash.
+  [[nodiscard]] std::uint32_t prefetch_set(std::string_view key) const;
+  void prefetch_row(std::uint32_t hash) const;
+
   [[nodiscard]] std::size_t bytes() const { return row_bytes_ + sets_.size() * sizeof(row_set); }
 
  private:
@@ -37,7 +42,9 @@ class row_cache {
     std::uint16_t value_bytes = 0;
     std::unique_ptr<char[]> bytes;  ///< the key, then the value; null in a free slot
   };
-  static constexpr std::size_t ways = 8;
+  /// With fewer, some sets overflow in a cache that is far from full. One read from the database
+  /// costs as much as hundreds of lookups.
+  static constexpr std::size_t ways = 16;
   using row_set = std::array<row, ways>;
 
   [[nodiscard]] row* slot_of(std::string_view key, std::uint32_t hash);

@@ -1,5 +1,8 @@
 #include "durable/shard/storage/rows.hpp"
 
+#include <algorithm>
+
+#include "codec/big_endian.hpp"
 #include "codec/checksum.hpp"
 #include "durable/shard/storage/limits.hpp"
 #include "persistence/big_endian.hpp"
@@ -24,9 +27,10 @@ std::string row_key(row_kind kind, const actor_address& actor) {
 }
 
 std::string actor_key(std::string_view type, std::string_view key) {
-  auto row = row_key(row_kind::actor);
-  append_sized(row, type);
-  row.append(key);
+  constexpr std::size_t head_bytes = 1 + sizeof(std::uint16_t);
+  std::string row(head_bytes + type.size() + key.size(), static_cast<char>(row_kind::actor));
+  codec::store_big_endian(static_cast<std::uint16_t>(type.size()), row.data() + 1);
+  std::ranges::copy(key, std::ranges::copy(type, row.data() + head_bytes).out);
   return row;
 }
 
@@ -50,9 +54,9 @@ shard_record load_shard(const state_view& view) {
 
 actor_record load_actor(const state_view& view, const shard_record& shard,
                         const actor_address& actor) {
-  auto record = find_row<actor_record>(view, actor_key(actor.type, actor.key));
+  const auto row = view.get(actor_key(actor.type, actor.key));
   // An earlier actor with this key may have published events.
-  return record ? *std::move(record) : actor_record{.last_event = shard.last_orphan_event};
+  return row ? decode_row<actor_record>(*row) : actor_record{.last_event = shard.last_orphan_event};
 }
 
 std::optional<std::pair<std::string, std::string>> first_row(const state_view& view, row_kind kind,

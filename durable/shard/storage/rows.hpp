@@ -188,9 +188,12 @@ void fields(auto& f, codec::is<actor_record> auto& m) {
 /// Throws std::runtime_error, which undoes the entry, if the value is corrupt.
 template <class Record>
 Record decode_row(std::string_view value) {
-  auto record = decode_fields<Record>(value);
-  if (!record) throw std::runtime_error("a shard row is corrupt: " + record.error().message);
-  return *std::move(record);
+  codec::field_reader r(value);
+  Record record{};
+  fields(r, record);
+  r.finish();
+  if (!r.ok()) throw std::runtime_error("a shard row is corrupt: " + r.error().what);
+  return record;
 }
 
 template <class Record>

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "codec/feature.hpp"
 #include "durable/ownership.hpp"
@@ -39,11 +40,23 @@ struct loaded_backlog {
   bool is_changed = false;
 };
 
+/// What one entry adds to the commit_summary, besides its handlers.
+struct entry_summary {
+  bool is_reloaded = false;
+  std::uint64_t dead_letters_added = 0;
+  std::uint64_t dead_letters_dropped = 0;
+  std::vector<backlog> paused{};
+  turn_summary turns{};
+  std::vector<ended_run> ended_runs{};
+};
+
 struct shard_write {
   state_batch& batch;
   const shard_limits& limits;
-  shard_record record;       ///< written once, at the end of the entry
-  commit_summary summary{};  ///< discarded if the entry is rejected
+  shard_record record;      ///< written once, at the end of the entry
+  entry_summary summary{};  ///< discarded if the entry is rejected
+  /// Of the whole batch; null where no handler runs. The shard removes those of a rejected entry.
+  std::vector<handler_report>* reports = nullptr;
   // Also written at the end.
   std::map<actor_address, loaded_backlog> backlogs{};
   /// The bytes that other shards' actors have added to this shard's inboxes, less those that left.

@@ -3,6 +3,7 @@
 #include <map>
 #include <random>
 
+#include "codec/applied_level.hpp"
 #include "durable/shard/storage/row_cache.hpp"
 #include "durable/shard/storage/rows.hpp"
 #include "tests/durable/shard/test_shard.hpp"
@@ -122,6 +123,50 @@ TEST_CASE("a row cache returns the last value or nothing, and stays within its b
     REQUIRE(cache.bytes() <= budget);
   }
   CHECK(hits > 2'000);
+}
+
+TEST_CASE("a row cache that is half full has lost almost no row") {
+  constexpr int rows = 100'000;
+  row_cache cache(shard_limits{}.cache_bytes_max);
+  for (int i = 0; i < rows; ++i) cache.store(actor_key("counter", std::to_string(i)), "state");
+  int lost = 0;
+  for (int i = 0; i < rows; ++i) {
+    const auto key = actor_key("counter", std::to_string(i));
+    cache.prefetch_row(cache.prefetch_set(key));
+    if (!cache.find(key)) ++lost;
+  }
+  CHECK(lost < 40);
+}
+
+TEST_CASE("a commit reports the status and handlers of only the entries that succeeded") {
+  test_shard s;
+  const auto position = s.status().position;
+  const codec::applying_at applying(s.level);
+  const auto apply = [&](const call_command& call) {
+    auto bytes = encode(call);
+    set_stamp(bytes, s.stamp);
+    persistence::memory_batch batch(s.state);
+    const command entry{raft::log_index{s.index++}, raft::term{s.term}, raft::bytes(bytes)};
+    REQUIRE(s.processor->apply(entry, batch).success);
+    s.state.apply(batch.take_changes());
+  };
+  // Its first handler has returned when the second one undoes the entry.
+  const auto undone = test_shard::call_of("undone", {{verb::send, "c", 0, {{verb::run_out}}}});
+  for (const auto* key : {"a", "b"}) {
+    apply(test_shard::call_of(key, {{verb::note, "1"}}));
+    auto bytes = encode(undone);
+    set_stamp(bytes, s.stamp);
+    persistence::memory_batch lost(s.state);
+    const command entry{raft::log_index{s.index++}, raft::term{s.term}, raft::bytes(bytes)};
+    CHECK_THROWS_AS(s.processor->apply(entry, lost), std::bad_alloc);
+  }
+  s.processor->committed();
+  CHECK(s.summary.status.position == position + 2);
+  REQUIRE(s.summary.handlers.size() == 2);
+  CHECK(s.summary.handlers[0].actor.key == "a");
+  CHECK(s.summary.handlers[1].actor.key == "b");
+  s.call("d", {});
+  CHECK(s.summary.handlers.size() == 1);
 }
 
 }  // namespace troupe::durable::shard_test
