@@ -99,11 +99,16 @@ struct called_handler {
   }
 };
 
-completion respond_to_call(const exchange_ptr& call, const called_handler& called,
+completion respond_to_call(const exchange_ptr& call, called_handler called,
                            durable::json_form form) {
+  const auto* const door = called.door;
   return on_strand(
-      call, [call, called, form](const troupe::response& r) { called.respond(call, r, form); },
-      [call, door = called.door](const error& why) {
+      call,
+      [call = call, called = std::move(called), form](const troupe::response& r) {
+        called.respond(call, r, form);
+      },
+      // on_strand() keeps the exchange alive.
+      [call = call.get(), door](const error& why) {
         if (why.reason == error_reason::too_many_callers) {
           return no_lane_response("the shard has too many lanes");
         }
@@ -125,7 +130,7 @@ completion respond_by_newest_schema(const exchange_ptr& call, const app_ptr& app
       current.active = active;
       current.described = *newest;
     }
-    respond_to_call(call, current, form)(std::move(r));
+    respond_to_call(call, std::move(current), form)(std::move(r));
   };
   return [app, shard = app->shard_of(path.actor), timeout = schema_timeout(call->request()),
           respond = std::move(respond)](result r) {
@@ -138,12 +143,12 @@ completion respond_by_newest_schema(const exchange_ptr& call, const app_ptr& app
 /// an account's batches need many calls in one commit. Workers' queues take turns by themselves.
 template <class Options, class Send>
 void send_for_caller(const exchange_ptr& call, const app_ptr& app, std::uint32_t shard,
-                     Options options, Send send, completion done) {
+                     Options options, Send&& send, completion done) {
   done = app->callers()->admit_call(call->user(), std::move(done));
   if (!done) return;
   if (!call->end_user() || app->definition().has_workers) return send(options, std::move(done));
-  auto in_turn = [options, send = std::move(send)](std::chrono::milliseconds left,
-                                                   completion then) mutable {
+  auto in_turn = [options, send = std::forward<Send>(send)](std::chrono::milliseconds left,
+                                                            completion then) mutable {
     options.timeout = left;
     send(options, std::move(then));
   };
@@ -222,7 +227,7 @@ void send_actor_command(const exchange_ptr& call, const app_ptr& app, const acto
   };
   send_for_caller(call, app, shard, options, std::move(send),
                   has_workers ? respond_by_newest_schema(call, app, path, called, *form)
-                              : respond_to_call(call, called, *form));
+                              : respond_to_call(call, std::move(called), *form));
 }
 
 durable::encoded_outcome message_in(const request& r, const durable::hosted_app& app,

@@ -66,14 +66,15 @@ access_need first_need_of(const app_source& apps, const request& r, const actor_
   return actor_need_of(r, path, app.get());
 }
 
-/// `group` is a tenant's, or else empty. The calls of a batch share the slot of its connection.
-bool take_slot_for(exchange& call, std::string_view group) {
-  auto* const connection = dynamic_cast<takes_slot_in_route*>(&call);
-  return connection == nullptr || connection->take_slot_for(group);
-}
-
+/// `counted` and `connection` are the call, or null. The calls of a batch share the slot of its
+/// connection.
 void route_actor_request(const app_source& apps, const guard& door, const exchange_ptr& call,
-                         const std::optional<actor_path>& path) {
+                         const std::optional<actor_path>& path, counts_twice* counted,
+                         takes_slot_in_route* connection) {
+  // `group` is a tenant's, or else empty.
+  const auto take_slot_for = [connection](std::string_view group) {
+    return connection == nullptr || connection->take_slot_for(group);
+  };
   const auto& r = call->request();
   if (!path) return call->respond(no_actor_route(r));
   if (call->end_user() && scope_of_token(call->end_user()->app).app != path->app) {
@@ -84,18 +85,17 @@ void route_actor_request(const app_source& apps, const guard& door, const exchan
   }
   const auto whole = apps.find(path->app);
   if (!whole) {
-    if (take_slot_for(*call, {})) respond_without_app(apps, call, path->app);
+    if (take_slot_for({})) respond_without_app(apps, call, path->app);
     return;
   }
-  if (r.method == "POST" && !path->is_of_tokens()) {
-    auto* const counted = dynamic_cast<counts_twice*>(call.get());
-    if (counted != nullptr) counted->also_count_in(apps.tallies->of(whole));
+  if (counted != nullptr && r.method == "POST" && !path->is_of_tokens()) {
+    counted->also_count_in(apps.tallies->of(whole));
   }
   auto chosen = tenant_for_path(whole, r, *path);
   if (chosen && call->end_user()) chosen = tenant_for_token(*chosen, call->end_user()->app);
   if (!chosen) return call->respond(chosen.error());
   const auto app = *std::move(chosen);
-  if (!take_slot_for(*call, app->tenant_name().empty() ? std::string() : app->group_of(0))) return;
+  if (!take_slot_for(app->tenant_name().empty() ? std::string() : app->group_of(0))) return;
   const auto shard = shard_for(*app, *path);
   if (app->knows_schema(shard)) return serve_actor_request(door, call, app, *path);
   app->fetch_schema(shard, schema_timeout(r), [&door, call, app, path = *path](const error& why) {
@@ -105,13 +105,14 @@ void route_actor_request(const app_source& apps, const guard& door, const exchan
 }
 
 /// The batch was admitted for any user.
-void route_batched_call(const app_source& apps, const guard& door, const exchange_ptr& call) {
+void route_batched_call(const app_source& apps, const guard& door, const exchange_ptr& call,
+                        counts_twice& counted) {
   const auto& r = call->request();
   const auto path = parse_actor_path(r);
   if (!path || path->segments != 4) return call->respond(no_actor_route(r));
   const bool is_checked = door.is_enabled() || call->end_user();
   if (is_checked && !door.confirm(call, first_need_of(apps, r, *path))) return;
-  route_actor_request(apps, door, call, path);
+  route_actor_request(apps, door, call, path, &counted, nullptr);
 }
 
 response app_names_response(const app_source& apps, const request& r) {
@@ -139,13 +140,15 @@ extension actors_extension(const app_source& apps) {
     for (const auto* method : {"GET", "POST"}) {
       routes.add(method, std::string(actors_prefix) + "{path...}",
                  [apps, &door](const exchange_ptr& call, const std::string&) {
-                   route_actor_request(apps, door, call, parse_actor_path(call->request()));
+                   route_actor_request(apps, door, call, parse_actor_path(call->request()),
+                                       dynamic_cast<counts_twice*>(call.get()),
+                                       dynamic_cast<takes_slot_in_route*>(call.get()));
                  });
     }
     const auto source = std::make_shared<const app_source>(apps);
     routes.add("POST", std::string(actors_root), [source, &door](const auto& whole, const auto&) {
-      serve_batch(whole, [source, &door](const exchange_ptr& call) {
-        route_batched_call(*source, door, call);
+      serve_batch(whole, [source, &door](const exchange_ptr& call, counts_twice& counted) {
+        route_batched_call(*source, door, call, counted);
       });
     });
     routes.add("GET", std::string(actors_root), [apps](const exchange_ptr& call, const auto&) {

@@ -61,8 +61,7 @@ class running_batch : public std::enable_shared_from_this<running_batch> {
  public:
   using clock = std::chrono::steady_clock;
 
-  running_batch(exchange_ptr whole, std::vector<std::string_view> lines,
-                std::function<void(const exchange_ptr&)> run)
+  running_batch(exchange_ptr whole, std::vector<std::string_view> lines, call_runner run)
       : whole_(std::move(whole)),
         stream_(dynamic_cast<streamed_response*>(whole_.get())),
         paced_(dynamic_cast<paced_response*>(whole_.get())),
@@ -210,7 +209,7 @@ class running_batch : public std::enable_shared_from_this<running_batch> {
   streamed_response* const stream_;
   paced_response* const paced_;
   const std::vector<std::string_view> lines_;
-  const std::function<void(const exchange_ptr&)> run_;
+  const call_runner run_;
   const clock::time_point begun_ = clock::now();
   route_tally* tally_ = nullptr;
   actors::memory_budget* budget_ = nullptr;
@@ -461,7 +460,7 @@ void running_batch::start_call(const std::shared_ptr<line_exchange>& call,
     return call->respond(answer_of(
         {error_code::overloaded, "the client memory budget is exhausted; try again", {}}));
   }
-  run_(call);
+  run_(call, *call);
 }
 
 or_refusal<std::optional<call_lane>> running_batch::read_lane(const call_line& line,
@@ -510,7 +509,7 @@ void running_batch::take_turn(const std::shared_ptr<work_queue>& queue) {
 
 }  // namespace
 
-void serve_batch(const exchange_ptr& whole, std::function<void(const exchange_ptr&)> run) {
+void serve_batch(const exchange_ptr& whole, call_runner run) {
   const auto& r = whole->request();
   if (r.header("Idempotency-Key")) {
     return whole->respond(

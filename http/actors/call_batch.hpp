@@ -10,13 +10,17 @@
 #include <functional>
 
 #include "http/wire/exchange.hpp"
+#include "http/wire/request_notes.hpp"
 
 namespace troupe::http {
 
 inline constexpr std::size_t batch_calls_max = 1'024;
 
+/// Both arguments are the same call.
+using call_runner = std::function<void(const exchange_ptr& call, counts_twice& counted)>;
+
 /// POST /actors/v1. `run` gets each call on the connection's strand, with the batch's user,
 /// headers and parameters: as a POST, or a watch as a GET. It must check the user's permission.
-void serve_batch(const exchange_ptr& whole, std::function<void(const exchange_ptr&)> run);
+void serve_batch(const exchange_ptr& whole, call_runner run);
 
 }  // namespace troupe::http

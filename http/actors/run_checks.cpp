@@ -31,7 +31,7 @@ void reject_unless_repeated(const app_ptr& app, std::uint32_t shard, durable::ca
 }  // namespace
 
 void check_and_propose(const app_ptr& app, const durable::schema& active, std::uint32_t shard,
-                       durable::call_command command, const propose_options& options,
+                       durable::call_command&& command, const propose_options& options,
                        completion done) {
   using std::chrono::milliseconds;
   const auto workers = app->workers();

@@ -9,7 +9,7 @@ namespace troupe::http {
 
 /// Proposes any command, unless a worker finds it invalid. The check counts against the timeout.
 void check_and_propose(const app_ptr& app, const durable::schema& active, std::uint32_t shard,
-                       durable::call_command command, const propose_options& options,
+                       durable::call_command&& command, const propose_options& options,
                        completion done);
 
 }  // namespace troupe::http

@@ -21,9 +21,10 @@ inline propose_options with_trace(const exchange_ptr& call, propose_options opti
 /// connection's strand with `then`, or responds with what `failed` makes of the error.
 template <class Then, class Failed>
 completion on_strand(const exchange_ptr& call, Then then, Failed failed) {
-  // A completion is called once, so its captures can be moved.
-  return [call, then = std::move(then), failed = std::move(failed)](result r) mutable {
-    call->post([call, then = std::move(then), failed = std::move(failed), r = std::move(r)] {
+  // A completion is called once, so its captures can be moved. A plain capture of `call` would be
+  // const, and be copied whenever its lambda moves.
+  return [call = call, then = std::move(then), failed = std::move(failed)](result r) mutable {
+    call->post([call = call, then = std::move(then), failed = std::move(failed), r = std::move(r)] {
       r ? then(*r) : call->respond(failed(r.error()));
     });
   };
