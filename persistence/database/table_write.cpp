@@ -10,6 +10,7 @@
 #include <memory>
 #include <string>
 
+#include "codec/prefetch.hpp"
 #include "persistence/rocks_status.hpp"
 
 namespace troupe::persistence {
@@ -28,7 +29,13 @@ rocksdb::Options options_of_tables(const rocksdb::DB& db) {
 
 rocksdb::Status fill(rocksdb::SstFileWriter& table, std::span<const change> sorted) {
   rocksdb::Status outcome;
-  for (const auto& c : sorted) {
+  for (std::size_t i = 0; i < sorted.size(); ++i) {
+    // The changes lie in the order of their writes.
+    if (const auto ahead = i + codec::prefetch_distance; ahead < sorted.size()) {
+      codec::prefetch(sorted[ahead].key());
+      codec::prefetch(sorted[ahead].value());
+    }
+    const auto& c = sorted[i];
     outcome = c.is_erased ? table.Delete(c.key()) : table.Put(c.key(), c.value());
     if (!outcome.ok()) break;
   }
