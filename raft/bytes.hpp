@@ -31,6 +31,9 @@ class bytes {
   /// Shares the buffer. `within` must lie in view().
   [[nodiscard]] bytes part(std::string_view within) const { return {owner_, within}; }
 
+  /// Internal: the object that keeps the buffer alive. May be null.
+  [[nodiscard]] const void* owner() const { return owner_.get(); }
+
   friend bool operator==(const bytes& a, const bytes& b) { return a.view_ == b.view_; }
 
  private:

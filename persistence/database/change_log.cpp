@@ -18,7 +18,9 @@ namespace {
 
 /// Small, because the unused end of each batch's last buffer counts as held.
 constexpr std::size_t buffer_max = 16U << 10U;
-constexpr std::size_t prefetched_at_once = 16;
+/// How many changes lie between two steps of prefetch_newest().
+constexpr std::size_t prefetch_step = 6;
+constexpr std::size_t prefetch_lead = 3 * prefetch_step;
 
 /// After this so many more elements go in without memory that may be refused.
 template <class Element>
@@ -243,35 +245,45 @@ void change_log::merge(change_log& later) {
   make_room(buffers_, later.buffers_.size());
   latest_.reserve(added.size());
 
+  // A change that overwrites none moves to the free end of this log's last buffer. If it does not
+  // fit, this log takes the buffer that it is in, and moves it to the start. Later changes in that
+  // buffer lie behind it, so they fit too, and none is overwritten before it has moved.
   auto in = later.buffers_.begin();
-  for (std::size_t i = 0; i < added.size(); ++i) {
-    if (i % prefetched_at_once == 0) {
-      prefetch_newest(std::span(added).subspan(i, std::min(prefetched_at_once, added.size() - i)));
+  for (std::size_t round = 0; round < added.size() + prefetch_lead; ++round) {
+    prefetch_newest(added, round);
+    if (round < prefetch_lead || overwrite(added[round - prefetch_lead])) continue;
+    auto c = added[round - prefetch_lead];
+    if (const auto size = std::size_t{c.key_bytes} + c.value_bytes; size > 0) {
+      if (size > free_bytes_) {
+        while (!in->has(c)) ++in;
+        buffers_.push_back(*in);
+        buffer_bytes_ += in->size;
+        free_ = in->bytes.get();
+        free_bytes_ = in->size;
+      }
+      if (free_ != c.bytes) std::memmove(free_, c.bytes, size);
+      c.bytes = std::exchange(free_, free_ + size);
+      free_bytes_ -= size;
     }
-    const auto& c = added[i];
-    if (overwrite(c)) continue;
     changes_.push_back(c);
     previous_.push_back(latest_.exchange(c, static_cast<position>(changes_.size() - 1)));
-    if (c.key_bytes + c.value_bytes == 0) continue;
-    while (!in->has(c)) ++in;
-    if (!buffers_.empty() && buffers_.back().has(c)) continue;
-    buffers_.push_back(*in);
-    buffer_bytes_ += in->size;
   }
-  free_bytes_ = 0;
   later.clear();
 }
 
-/// Each of the three steps misses the CPU's cache. Taking it for all keys lets the waits overlap.
-void change_log::prefetch_newest(std::span<const change> of_keys) const {
-  for (const auto& c : of_keys) latest_.prefetch(c);
-  for (const auto& c : of_keys) {
-    if (const auto at = latest_.guess(c); at != no_position) __builtin_prefetch(&changes_[at]);
-  }
-  for (const auto& c : of_keys) {
-    if (const auto at = latest_.guess(c); at != no_position) {
-      codec::prefetch({changes_[at].bytes, std::size_t{c.key_bytes} + changes_[at].value_bytes});
-    }
+/// Finding a key's newest value misses the CPU's cache three times: in the table, in changes_ and
+/// in a buffer. Each round takes each step for another key, so the waits overlap with the copying.
+void change_log::prefetch_newest(std::span<const change> of_keys, std::size_t round) const {
+  const auto newest_after = [&](std::size_t steps) {
+    const auto behind = steps * prefetch_step;
+    const bool has_key = round >= behind && round - behind < of_keys.size();
+    const auto at = has_key ? latest_.guess(of_keys[round - behind]) : no_position;
+    return at == no_position ? nullptr : &changes_[at];
+  };
+  if (round < of_keys.size()) latest_.prefetch(of_keys[round]);
+  if (const auto* old = newest_after(1)) __builtin_prefetch(old);
+  if (const auto* old = newest_after(2)) {
+    codec::prefetch({old->bytes, std::size_t{old->key_bytes} + old->value_bytes});
   }
 }
 
@@ -396,9 +408,7 @@ std::vector<change> change_log::newest() const {
   for (auto at = static_cast<position>(changes_.size()); at-- > 0;) {
     constexpr position ahead = 16;  // the keys have left the CPU's cache since they were written
     if (at >= ahead) {
-      const auto key = changes_[at - ahead].key();
-      codec::prefetch(key);
-      __builtin_prefetch(key.data() + key.size());  // it may end in another line
+      codec::prefetch(changes_[at - ahead].key());
     }
     if (known.exchange(changes_[at], at) == no_position) last.push_back(changes_[at]);
   }

@@ -54,7 +54,8 @@ class change_log {
   /// Takes over all changes of `later`, behind its own; or, where that throws, none.
   void append(change_log& later);
   /// The same, but a value overwrites its key's newest one if that has the same size, so a key that
-  /// is written often takes memory only once. Only while nobody else reads.
+  /// is written often takes memory only once. The other changes are packed without gaps. Only while
+  /// nobody else reads.
   void merge(change_log& later);
 
   [[nodiscard]] std::size_t size() const;
@@ -142,7 +143,7 @@ class change_log {
 
   char* room_for(std::size_t bytes);
   void add(std::string_view prefix, std::string_view key, std::string_view value, bool is_erased);
-  void prefetch_newest(std::span<const change> of_keys) const;
+  void prefetch_newest(std::span<const change> of_keys, std::size_t round) const;
   [[nodiscard]] bool overwrite(const change& newer);
   void clear();
   /// Afterwards latest_ has all changes.

@@ -217,6 +217,28 @@ TEST_CASE("change log: merging has the effect of appending") {
   CHECK(as_model(merged.without_overwritten()->newest()) == as_model(appended.newest()));
 }
 
+TEST_CASE("change log: merging keeps no buffer for the sake of a few new keys in it") {
+  change_log merged;
+  model expected;
+  for (int round = 0; round < 200; ++round) {
+    change_log batch;
+    const auto put = [&](const std::string& key, std::size_t bytes) {
+      const std::string value(bytes, static_cast<char>('a' + expected.size() % 26));
+      batch.put("", key, value);
+      expected[key] = value;
+    };
+    for (int i = 0; i < 100; ++i) {
+      put("hot" + std::to_string(i), 200);
+      if (i % 50 == 49) put(std::to_string(round * 100 + i), 200);
+    }
+    if (round == 100) put("large", 40'000);
+    merged.merge(batch);
+  }
+  CHECK(as_model(merged.newest()) == expected);
+  CHECK(as_model(merged.without_overwritten()->newest()) == expected);
+  CHECK(merged.bytes() < 250'000);  // 500 values of 200 bytes, and the large one
+}
+
 TEST_CASE("change log: answers as an ordered map does, whatever is written and read in between") {
   std::mt19937_64 chance(7);
   change_log log;
