@@ -12,6 +12,7 @@
 #include "actors/channels/channel_rules.hpp"
 #include "actors/direct.hpp"
 #include "actors/logging.hpp"
+#include "codec/prefetch.hpp"
 #include "codec/time_stamp.hpp"
 #include "persistence/memory_share.hpp"
 #include "persistence/remedy.hpp"
@@ -68,8 +69,20 @@ struct caller_state {
 
 using self_pointer = fsm_caller_actor::stateful_pointer<caller_state>;
 
+/// Answering a proposal frees its record and its command, and its caller's next request is likely
+/// to get the same memory.
+void prefetch_later_proposal(const caller_state& state) {
+  constexpr std::size_t ahead = 2;
+  constexpr std::size_t record_bytes = 608;  // about that of a routed request with its promise
+  if (state.proposals.size() <= ahead) return;
+  const auto& later = state.proposals[ahead].proposal;
+  codec::prefetch_shared(later.done.get(), record_bytes);
+  codec::prefetch_with_owner(later.command);
+}
+
 void answer_applied(caller_state& state, const entry_id& e, reply&& r) {
   while (!state.proposals.empty() && state.proposals.front().index <= e.index) {
+    prefetch_later_proposal(state);
     auto waiting = std::move(state.proposals.front());
     state.proposals.pop_front();
     auto& done = *waiting.proposal.done;
@@ -315,8 +328,9 @@ void batch_applied(self_pointer self, apply_done& done) {
   auto reply_at = done.replies.begin();
   for (const auto& e : state.applying) {
     const auto last = std::min(e->last(), done.applied);
-    for (auto index = first_answered(*e); index <= last; index = next(index)) {
-      state.applied_term = e->term;
+    auto index = first_answered(*e);
+    if (index <= last) state.applied_term = e->term;
+    for (; index <= last && !state.proposals.empty(); index = next(index)) {
       const bool has_reply = e->type != raft::entry_type::no_op && reply_at != done.replies.end();
       answer_applied(state, {index, e->term}, has_reply ? std::move(*reply_at++) : reply{});
     }

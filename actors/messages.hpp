@@ -279,6 +279,7 @@ using replicator_actor = caf::typed_actor<caf::reacts_to<replicate>, caf::reacts
 struct waiting_proposal {
   clock::time_point deadline;
   promise_ptr done;
+  raft::bytes command{};  ///< the one that `done` holds, if any; only to prefetch it
 };
 
 /// Proposals appended at first, first + 1, …; whoever applies these indexes answers them.

@@ -2,19 +2,22 @@
 // record headers on disk: do not change.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
+
+#include "codec/big_endian.hpp"
 
 namespace troupe::processors {
 
 constexpr std::size_t fixed_bytes = 8;
 
 inline void append_fixed(std::string& out, std::uint64_t value) {
-  for (unsigned shift = 64; shift > 0; shift -= 8) {
-    out.push_back(static_cast<char>((value >> (shift - 8)) & 0xffU));
-  }
+  std::array<char, fixed_bytes> bytes{};
+  codec::store_big_endian(value, bytes.data());
+  out.append(bytes.data(), bytes.size());
 }
 
 /// Of the first 8 bytes of `bytes`, which must be there.

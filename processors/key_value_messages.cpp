@@ -48,19 +48,20 @@ struct short_sink {
 };
 
 /// Most commands are a put without a condition, as encode() writes it. The general decoder gives
-/// the same result for those, but reads them twice.
-std::optional<put> plain_put(std::string_view bytes) {
+/// the same result for those, but reads them twice. It fills `to` in place, because copying a value
+/// right after it was written stalls the CPU.
+[[gnu::flatten]] bool read_plain_put(std::string_view bytes, put& to) {
   constexpr std::string_view head = "\x97\x01\x01\x01";  // 7 fields; version, command, put
   constexpr std::string_view no_condition{"\0\0", 2};
-  if (!bytes.starts_with(head) || !bytes.ends_with(no_condition)) return std::nullopt;
+  if (!bytes.starts_with(head) || !bytes.ends_with(no_condition)) return false;
   codec::head_reader in(bytes.substr(head.size()));
   const auto key = in.next();
-  if (key.kind != codec::head_kind::binary) return std::nullopt;
+  if (key.kind != codec::head_kind::binary) return false;
   const auto value = in.next();
-  const bool is_valid = value.kind == codec::head_kind::binary &&
-                        in.left() == no_condition.size() && !key.run.empty() &&
-                        key.run.size() <= key_bytes_max && value.run.size() <= value_bytes_max;
-  return is_valid ? std::optional(put{key.run, value.run, {}}) : std::nullopt;
+  to.key = key.run;
+  to.value = value.run;
+  return value.kind == codec::head_kind::binary && in.left() == no_condition.size() &&
+         !key.run.empty() && key.run.size() <= key_bytes_max && value.run.size() <= value_bytes_max;
 }
 
 }  // namespace
@@ -126,7 +127,7 @@ std::string encode(const erase& c) {
   return erase_type.encode(c, c.key.size() + other_bytes);
 }
 
-std::string encode(const write_reply& r) {
+[[gnu::flatten]] std::string encode(const write_reply& r) {
   // Every replica encodes one for each write, so it avoids the calls of a field_writer.
   short_sink out;
   msgpack::packer<short_sink> p(out);
@@ -156,8 +157,11 @@ std::string encode(const list_reply& r) {
 }
 
 decoded<command> decode_command(std::string_view bytes) {
-  if (const auto plain = plain_put(bytes)) return command{*plain};
-  return decode_any<command>(bytes, put_type, erase_type);
+  decoded<command> read(std::in_place);  // an empty put
+  if (!read_plain_put(bytes, std::get<put>(*read))) {
+    read = decode_any<command>(bytes, put_type, erase_type);
+  }
+  return read;
 }
 
 decoded<query> decode_query(std::string_view bytes) {

@@ -5,6 +5,7 @@
 
 #include "actors/applying/control_entry.hpp"
 #include "actors/logging.hpp"
+#include "codec/prefetch.hpp"
 #include "raft/bundle.hpp"
 
 namespace troupe::actors {
@@ -78,8 +79,14 @@ bool apply_gate::is_marked(const raft::entry& e) const {
 
 void apply_gate::add_commands(const raft::entry& e, std::vector<logged_command>& to) const {
   raft::command_reader commands(e);
+  // Each size says where the next one is, so the CPU would wait for them one by one.
+  constexpr std::size_t ahead_bytes = 2048;
+  const auto data = e.data.view();
   for (auto index = e.index; index <= e.last(); index = next(index)) {
-    to.push_back({{index, e.term, e.data.part(commands.next()), version_}, e.type, level_});
+    const auto one = commands.next();
+    const auto ahead = static_cast<std::size_t>(one.data() - data.data()) + ahead_bytes;
+    if (ahead < data.size()) codec::prefetch(data.substr(ahead, one.size()));
+    to.push_back({{index, e.term, e.data.part(one), version_}, e.type, level_});
   }
 }
 

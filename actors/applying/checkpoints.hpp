@@ -55,11 +55,13 @@ class checkpoint_window {
   };
 
   void offer(const ranked& candidate) {
-    auto& worst = *std::ranges::min_element(best_, {}, &ranked::rank);
-    if (candidate.rank > worst.rank) worst = candidate;
+    if (candidate.rank <= worst_rank_) return;
+    *std::ranges::min_element(best_, {}, &ranked::rank) = candidate;
+    worst_rank_ = std::ranges::min_element(best_, {}, &ranked::rank)->rank;
   }
 
   std::array<ranked, 4> best_{};
+  int worst_rank_ = 0;  ///< of best_
   std::optional<codec::checkpoint> last_;
 };
 

@@ -12,6 +12,7 @@
 #include "actors/io_scheduler.hpp"
 #include "actors/replicator.hpp"
 #include "actors/system_clock.hpp"
+#include "codec/prefetch.hpp"
 #include "codec/raft_codec.hpp"
 #include "codec/session_codec.hpp"
 #include "codec/time_stamp.hpp"
@@ -499,6 +500,10 @@ void member::propose_together(std::vector<propose_request> batch, clock::time_po
   std::vector<raft::bytes> commands;
   commands.reserve(batch.size());
   for (const auto& r : batch) {
+    if (const auto ahead = commands.size() + codec::prefetch_distance; ahead < batch.size()) {
+      codec::prefetch_with_owner(batch[ahead].command);
+      codec::prefetch_shared(batch[ahead].done.get(), sizeof(actors::promise));  // for accept()
+    }
     commands.push_back(in_session ? codec::stamped(r.command, time_ms, id_offset) : r.command);
   }
   for (auto& r : pass_gate(replica_, batch, commands)) decline(std::move(r), raft::refusal{});
@@ -584,7 +589,7 @@ void member::accept(std::vector<propose_request>& batch, const raft::proposed& a
     index = next(index);
     r.done->if_dropped(replica_parts::lost_after_append());
     let_gate_hold_reply(replica_, r);
-    expected.proposals.push_back({r.deadline, std::move(r.done)});
+    expected.proposals.push_back({r.deadline, std::move(r.done), std::move(r.command)});
   }
   proposal_times_.taken(at.last, batch.size(), oldest, now);
   permit_.proposed(at.first, at.last, now);

@@ -82,11 +82,12 @@ struct replica_parts {
   }
 
   /// The result of a request whose entry is in the log when the replica restarts: another leader
-  /// may still commit that entry.
+  /// may still commit that entry. It is never freed, so that its copies share no reference count.
   static const actors::shared_error& lost_after_append() {
-    static const auto lost = std::make_shared<const error>(
-        error{error_code::outcome_unknown, "the member was restarted", {}});
-    return lost;
+    static const auto* const lost = new actors::shared_error(
+        actors::shared_error(),
+        new const error{error_code::outcome_unknown, "the member was restarted", {}});
+    return *lost;
   }
 };
 

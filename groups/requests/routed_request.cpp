@@ -237,7 +237,7 @@ void routed_request::offer(const group_entry_ptr& to, clock::time_point now,
   if (!admit(to)) return;
   if (is_query(facts.type) && is_taken_by_gate(now)) return;
 
-  const auto offered = std::make_shared<attempt>(std::move(*this));
+  auto offered = std::make_shared<attempt>(std::move(*this));
   const auto& record = offered->record;
   const auto& r = record.request;
   // Also if it stays empty, so that the next request finds its group there.
@@ -246,7 +246,8 @@ void routed_request::offer(const group_entry_ptr& to, clock::time_point now,
     auto listed =
         r.is_for_channels ? codec::decode_command_list(r.data) : std::vector<raft::bytes>();
     if (!listed) return offered->fail(error_code::invalid_argument, "expected a list of commands");
-    auto fresh = to->proposals().add({r.data, r.expected_term, record.deadline, offered,
+    // Afterwards another thread may complete the request, and free the record.
+    auto fresh = to->proposals().add({r.data, r.expected_term, record.deadline, std::move(offered),
                                       r.kind == codec::request_kind::propose_session, record.came_,
                                       record.trace, r.caller, *std::move(listed)});
     if (!fresh) return;

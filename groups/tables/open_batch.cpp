@@ -69,8 +69,12 @@ std::shared_ptr<open_batch> newest_batch::add(propose_request r) {
   std::shared_ptr<open_batch> batch;
   const std::lock_guard lock(guard_);
   batch = batch_.lock();
-  if (batch && batch->add(r)) return nullptr;
-  auto fresh = std::make_shared<open_batch>();
+  if (batch && batch->add(r)) {
+    ++added_;
+    return nullptr;
+  }
+  constexpr std::size_t reserved_max = 2048;
+  auto fresh = std::make_shared<open_batch>(std::min(std::exchange(added_, 1), reserved_max));
   static_cast<void>(fresh->add(r));
   batch_ = fresh;
   return fresh;

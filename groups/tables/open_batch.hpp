@@ -18,6 +18,8 @@ namespace troupe::groups {
 
 class open_batch {
  public:
+  explicit open_batch(std::size_t expected = 0) { proposals_.reserve(expected); }
+
   /// False if the batch has been taken; `r` is then unchanged.
   [[nodiscard]] bool add(propose_request& r);
   /// Closes the batch.
@@ -53,6 +55,7 @@ class newest_batch {
  private:
   std::mutex guard_;
   std::weak_ptr<open_batch> batch_;
+  std::size_t added_ = 0;  ///< to that batch; the next one probably gets as many
 };
 
 }  // namespace troupe::groups
