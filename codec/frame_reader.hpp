@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -30,14 +31,25 @@ class frame_reader {
   raft::expected<std::optional<frame>, decode_error> next(std::size_t body_bytes_max);
 
   /// Of the body whose header is there; 0 between two frames.
-  [[nodiscard]] std::size_t awaited_bytes() const { return header_ ? header_->body_bytes : 0; }
-  /// Gives back what earlier frames took and the present one does not need.
-  void shrink() { incoming_.shrink_to_fit(); }
+  [[nodiscard]] std::size_t awaited_bytes() const {
+    return arrived_.empty() ? 0 : arrived_.front().header.body_bytes;
+  }
 
  private:
-  std::string incoming_;  ///< received, taken up to `at_`
-  std::size_t at_ = 0;
-  std::optional<frame_header> header_;  ///< of the frame whose body is awaited
+  /// A body is copied once, into the string that its frame then shares.
+  struct begun_frame {
+    frame_header header;
+    std::string body;
+
+    [[nodiscard]] bool is_whole() const { return body.size() == header.body_bytes; }
+  };
+
+  /// Takes the rest of a header from the start of `received`. True if a frame begins with it.
+  bool take_header(std::string_view& received);
+
+  std::list<begun_frame> arrived_;         ///< all but the last are whole
+  std::string header_;                     ///< the start of the next one
+  std::optional<decode_error> malformed_;  ///< the header that follows `arrived_`
 };
 
 }  // namespace troupe::codec

@@ -147,7 +147,6 @@ void frame_connection::adapt_chunk(std::size_t read) {
     if (chunk_.size() < large_chunk_bytes) chunk_.resize(large_chunk_bytes);
   } else if (chunk_.size() > small_chunk_bytes && heard_ - filled_ > keeps_room) {
     chunk_ = std::vector<char>();
-    incoming_.shrink();
   }
 }
 

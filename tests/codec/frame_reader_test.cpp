@@ -93,4 +93,19 @@ TEST_CASE("the claim of a header takes no memory") {
   CHECK(meter.peak_bytes() < 1'024);
 }
 
+TEST_CASE("a body that arrives in large pieces is held only once") {
+  constexpr std::size_t body_bytes = 300'000;
+  constexpr std::size_t first_piece_bytes = 200'000;
+  const auto sent = codec::encode_frame(frame_kind::replies, std::string(body_bytes, 'x'));
+  const samples::allocation_meter meter;
+  codec::frame_reader reader;
+  reader.append(std::string_view(sent).substr(0, first_piece_bytes));
+  CHECK_FALSE(reader.next(any_body)->has_value());
+  CHECK(reader.awaited_bytes() == body_bytes);
+  reader.append(std::string_view(sent).substr(first_piece_bytes));
+  CHECK(reader.next(any_body)->value().body.size() == body_bytes);
+  CHECK(reader.awaited_bytes() == 0);
+  CHECK(meter.peak_bytes() < body_bytes + 50'000);
+}
+
 }  // namespace frame_reader_test
