@@ -236,7 +236,7 @@ TEST_CASE("sessions: a long answer leaves its slot when it is acknowledged") {
   CHECK(g.stored("sa") == 3);
 }
 
-TEST_CASE("sessions: an acknowledged answer leaves its slot within the time to live") {
+TEST_CASE("sessions: an acknowledged answer leaves its slot at the next check for expiry") {
   bare_group g;
   g.has_slots = true;
   const auto client = g.open(0);
