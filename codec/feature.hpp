@@ -220,6 +220,8 @@ enum class feature : std::uint8_t {
   account_history = 8,
   /// The cluster records that it is protected, and its peers prove the identity secret.
   recorded_protection = 8,
+  /// The accounts record which sign-ins their users have ended.
+  sign_outs = 8,
 
   // ---- Nacos ------------------------------------------------------------------------------------
   /// The group itself checks the conditions of a registration, so a node need not catch up first.

@@ -123,9 +123,14 @@ reply accounts::apply(const command& entry, persistence::state_batch& batch) {
   payload_reader head(entry.data.view(), configuration_format, payload_kind::command);
   const auto verb = head.text("verb");
   if (verb.starts_with(auth::token_verb_prefix)) {
-    if (codec::supports(codec::applied_level(), codec::feature::tokens))
-      return change_token(entry, batch);
-    return reply::refused(auth::refusal_below_level(verb));
+    if (!codec::supports(codec::applied_level(), codec::feature::tokens)) {
+      return reply::refused(auth::refusal_below_level(verb));
+    }
+    const bool is_early = verb == auth::verb_token_sign_out &&
+                          !codec::supports(codec::applied_level(), codec::feature::sign_outs);
+    if (!is_early) return change_token(entry, batch);
+    // What a release with tokens, but without sign-outs, replies.
+    return operation_failed("Account", "verb: " + std::string(verb) + " is unknown");
   }
   const bool has_history = codec::supports(codec::applied_level(), codec::feature::account_history);
   if (verb.starts_with(auth::import_verb_prefix)) {
@@ -170,6 +175,7 @@ reply accounts::change_token(const command& entry, persistence::state_batch& bat
   const auto c = auth::decode_token_command(entry.data.view());
   if (!c) return operation_failed("Account", c.error().what);
   if (c->verb == auth::verb_token_remove) return done(erase_token(c->user, c->name, batch));
+  if (c->verb == auth::verb_token_sign_out) return sign_out(c->user, c->sign_in, batch);
   if (!users.get(batch, c->user)) return reply::refused("there is no user " + quoted(c->user));
   const auto key = auth::token_key(c->user, c->name);
   if (batch.get(key)) {
@@ -196,6 +202,25 @@ bool accounts::erase_token(std::string_view user, std::string_view name,
     observer.token_erased(user, name);
   });
   return true;
+}
+
+reply accounts::sign_out(std::string_view user, std::uint64_t sign_in,
+                         persistence::state_batch& batch) {
+  const auto key = auth::sign_outs_key(user);
+  const auto before = batch.get(key).value_or("");
+  if (!users.get(batch, user) || auth::is_signed_out(before, sign_in)) return done(false);
+  const auto row = auth::with_sign_out(before, sign_in);
+  batch.put(key, row);
+  news_.add([user = std::string(user), row](auto& observer) { observer.sign_outs_put(user, row); });
+  return done(true);
+}
+
+/// Only after the change that ends all sign-ins of the user, which the observer must get first.
+void accounts::erase_sign_outs(std::string_view user, persistence::state_batch& batch) {
+  const auto key = auth::sign_outs_key(user);
+  if (!batch.get(key)) return;
+  batch.erase(key);
+  news_.add([user = std::string(user)](auto& observer) { observer.sign_outs_put(user, {}); });
 }
 
 reply accounts::put_user(const auth::user_command& c, raft::log_index index,
@@ -231,6 +256,7 @@ reply accounts::remove_user(std::string_view user, persistence::state_batch& bat
   for (const auto& name : token_names_of(batch, user)) erase_token(user, name, batch);
   if (const auto key = auth::restore_key(user); batch.get(key)) batch.erase(key);
   news_.add([user = std::string(user)](auto& observer) { observer.user_erased(user); });
+  erase_sign_outs(user, batch);
   return done(true);
 }
 
@@ -290,6 +316,7 @@ void accounts::write_user(std::string_view user, const auth::user_record& r,
              revision = r.revision](auto& observer) {
     observer.user_put(user, {hash, revision});
   });
+  erase_sign_outs(user, batch);
 }
 
 void accounts::write_binding(std::string_view user, std::string_view role,
@@ -346,6 +373,10 @@ void accounts::loaded(const persistence::state_view& view) {
       const auto [user, name] = split(key.substr(auth::token_rows_prefix.size()));
       const auto record = auth::decode_token_record(stored);
       if (record) observer.token_put(user, name, *record);
+      return true;
+    });
+    view.scan(auth::sign_out_rows_prefix, {}, [&](std::string_view key, std::string_view row) {
+      observer.sign_outs_put(key.substr(auth::sign_out_rows_prefix.size()), row);
       return true;
     });
     bindings.each(view, {}, {}, [&](std::string_view name, std::string_view) {

@@ -6,6 +6,7 @@
 // (permissions of roles), and those of token_rows.hpp, account_history.hpp and import_marks.hpp.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -38,6 +39,8 @@ class accounts final : public configuration_part {
 
   reply change_token(const command& entry, persistence::state_batch& batch);
   bool erase_token(std::string_view user, std::string_view name, persistence::state_batch& batch);
+  reply sign_out(std::string_view user, std::uint64_t sign_in, persistence::state_batch& batch);
+  void erase_sign_outs(std::string_view user, persistence::state_batch& batch);
 
   reply put_user(const auth::user_command& c, raft::log_index index,
                  persistence::state_batch& batch);

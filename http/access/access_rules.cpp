@@ -15,6 +15,7 @@ constexpr access_rule own_rules[] = {
     {"", "/kv", access_class::administrator},
     // What the console asks for everybody: its handlers tell each user what he may see.
     {"GET", "/admin/v1/me", access_class::signed_in},
+    {"DELETE", "/admin/v1/sign-in", access_class::signed_in},
     {"", "/admin", access_class::administrator},
 };
 

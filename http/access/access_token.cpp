@@ -24,6 +24,7 @@ constexpr const char* user_claim = "sub";
 constexpr const char* expiry_claim = "exp";
 constexpr const char* revision_claim = "rev";
 constexpr const char* fingerprint_claim = "acc";
+constexpr const char* sign_in_claim = "sid";
 
 struct verified_token {
   token_claims claims;
@@ -84,6 +85,10 @@ raft::expected<verified_token, token_fault> verify_token(const std::string& toke
     if (read.has_payload_claim(fingerprint_claim)) {
       claims.fingerprint = read.get_payload_claim(fingerprint_claim).as_string();
     }
+    if (read.has_payload_claim(sign_in_claim)) {
+      const auto sign_in = read.get_payload_claim(sign_in_claim).as_integer();
+      claims.sign_in = static_cast<std::uint64_t>(sign_in);
+    }
     return verified_token{std::move(claims), static_cast<std::uint64_t>(expiry)};
   } catch (const std::exception&) {
     return raft::unexpected(token_fault::invalid);
@@ -102,6 +107,7 @@ std::optional<std::string> sign_token(const token_claims& claims, std::uint64_t 
     if (!claims.fingerprint.empty()) {
       token.set_payload_claim(fingerprint_claim, value(claims.fingerprint));
     }
+    if (claims.sign_in != 0) token.set_payload_claim(sign_in_claim, value(claims.sign_in));
     return token.sign(algorithm_for(key));
   } catch (const std::exception&) {
     return std::nullopt;
@@ -150,8 +156,10 @@ raft::expected<verified_token, token_fault> verify_token(const std::string& toke
   // What a token lacks is read as -1.
   if (user == nullptr || expiry < 0 || revision < 0) return raft::unexpected(token_fault::invalid);
   const char* fingerprint = jwt_get_grant(read.get(), fingerprint_claim);
+  const long sign_in = jwt_get_grant_int(read.get(), sign_in_claim);
   return verified_token{
-      {user, static_cast<std::uint64_t>(revision), fingerprint == nullptr ? "" : fingerprint},
+      {user, static_cast<std::uint64_t>(revision), fingerprint == nullptr ? "" : fingerprint,
+       static_cast<std::uint64_t>(sign_in < 0 ? 0 : sign_in)},
       static_cast<std::uint64_t>(expiry)};
 }
 
@@ -166,6 +174,9 @@ std::optional<std::string> sign_token(const token_claims& claims, std::uint64_t 
                        : jwt_add_grant_int(raw, revision_claim, static_cast<long>(claims.revision));
   if (failed == 0 && !claims.fingerprint.empty()) {
     failed = jwt_add_grant(raw, fingerprint_claim, claims.fingerprint.c_str());
+  }
+  if (failed == 0 && claims.sign_in != 0) {
+    failed = jwt_add_grant_int(raw, sign_in_claim, static_cast<long>(claims.sign_in));
   }
   failed = failed != 0
                ? failed

@@ -33,6 +33,8 @@ struct token_claims {
   /// Of the password's salted hash, because another cluster with the same key may have the same
   /// revision. Empty in the tokens of earlier releases.
   std::string fingerprint{};
+  /// Of a sign-in that its user can end; otherwise 0. It rises with time, and is below 2^63.
+  std::uint64_t sign_in = 0;
   friend bool operator==(const token_claims&, const token_claims&) = default;
 };
 

@@ -224,8 +224,8 @@ void account_api::add_to(router& routes) {
 response account_api::logged_in(const credential& checked, bool is_split) const {
   const auto& user = checked.user;
   const auto& settings = who_->settings();
-  const auto token =
-      settings.enabled ? who_->token_for(checked) : std::optional(std::string(token_when_disabled));
+  const auto token = settings.enabled ? who_->token_for(checked, is_split)
+                                      : std::optional(std::string(token_when_disabled));
   if (!token) return plain_text(403, "user not found!");
   const auto parts =
       is_split ? split_for_browser(*token, settings.token_lifetime) : split_token{*token, {}};

@@ -9,6 +9,7 @@
 #include "http/access/service_token.hpp"
 #include "http/access/tenant_names.hpp"
 #include "processors/configuration/narrow_actions.hpp"
+#include "processors/configuration/token_rows.hpp"
 #include "processors/wildcard.hpp"
 
 namespace troupe::http {
@@ -240,6 +241,13 @@ std::optional<std::string> account_table::owner_of_token(std::string_view hash) 
   return found == known_.token_owners.end() ? std::nullopt : std::optional(found->second);
 }
 
+bool account_table::has_signed_out(std::string_view user, std::uint64_t sign_in) const {
+  if (sign_in == 0) return false;
+  const std::shared_lock lock(guard_);
+  const auto found = known_.sign_outs.find(user);
+  return found != known_.sign_outs.end() && auth::is_signed_out(found->second, sign_in);
+}
+
 std::vector<account_table::token_row> account_table::tokens(std::string_view user) const {
   const std::shared_lock lock(guard_);
   std::vector<token_row> rows;
@@ -333,6 +341,15 @@ void account_table::token_erased(std::string_view user, std::string_view name) {
   const std::lock_guard lock(guard_);
   const auto erased = told().tokens.extract({std::string(user), std::string(name)});
   if (erased) told().token_owners.erase(erased.mapped().hash);
+}
+
+void account_table::sign_outs_put(std::string_view user, std::string_view row) {
+  const std::lock_guard lock(guard_);
+  if (row.empty()) {
+    told().sign_outs.erase(std::string(user));
+  } else {
+    told().sign_outs[std::string(user)] = row;
+  }
 }
 
 void account_table::user_erased(std::string_view user) {

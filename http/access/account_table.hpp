@@ -114,6 +114,8 @@ class account_table final : public processors::auth::account_observer {
 
   /// The user who has the service token with this hash.
   [[nodiscard]] std::optional<std::string> owner_of_token(std::string_view hash) const;
+  /// Whether the user has ended the sign-in with this ID. False for 0.
+  [[nodiscard]] bool has_signed_out(std::string_view user, std::uint64_t sign_in) const;
 
   // Copies, sorted: for an operator's lists.
   struct user_row {
@@ -156,6 +158,7 @@ class account_table final : public processors::auth::account_observer {
   void token_put(std::string_view user, std::string_view name,
                  const processors::auth::token_record& r) override;
   void token_erased(std::string_view user, std::string_view name) override;
+  void sign_outs_put(std::string_view user, std::string_view row) override;
 
  private:
   template <class Suffices>
@@ -173,6 +176,7 @@ class account_table final : public processors::auth::account_observer {
   struct tables {
     std::map<std::pair<std::string, std::string>, stored_token> tokens;  ///< by user and name
     std::map<std::string, std::string, std::less<>> token_owners;        ///< by hash
+    std::map<std::string, std::string, std::less<>> sign_outs;           ///< rows by user
     std::map<std::string, stored_account, std::less<>> users;
     std::map<std::string, std::set<std::string, std::less<>>, std::less<>> roles;  ///< of users
     std::map<std::string, role_permissions, std::less<>> permissions;              ///< of roles

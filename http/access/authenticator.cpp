@@ -1,6 +1,7 @@
 #include "http/access/authenticator.hpp"
 
 #include <openssl/crypto.h>
+#include <openssl/rand.h>
 
 #include <utility>
 
@@ -83,6 +84,14 @@ std::pair<std::string, std::string> password_in(const request& r, const paramete
 form_ptr credentials_in_head(request r) {
   r.body = {};
   return credentials_in(r);
+}
+
+/// The time, followed by random bits that tell the sign-ins of one millisecond apart.
+std::optional<std::uint64_t> new_sign_in_id(std::uint64_t now_ms) {
+  constexpr unsigned random_bits = 20;
+  std::uint32_t bits = 0;
+  if (RAND_bytes(reinterpret_cast<unsigned char*>(&bits), sizeof bits) != 1) return std::nullopt;
+  return (now_ms << random_bits) | (bits >> (32U - random_bits));
 }
 
 }  // namespace
@@ -191,13 +200,16 @@ authenticator::user_or_denial authenticator::by_token(const std::string& token) 
   const auto claims = signer_->read(token, now_s(), &expiry_s);
   if (!claims) return deny(std::string(text_of(claims.error())));
   if (!accounts_->is_loaded()) return raft::unexpected(accounts_not_current());
+  if (accounts_->has_signed_out(claims->user, claims->sign_in)) {
+    return deny(std::string(text_of(token_fault::expired)));
+  }
   const auto account = accounts_->find(claims->user);
   if (!account) return deny_by_accounts(unknown_user());
   if (claims->revision != account->revision ||
       (!claims->fingerprint.empty() && claims->fingerprint != account->fingerprint)) {
     return deny_by_accounts(std::string(text_of(token_fault::expired)));
   }
-  return credential{claims->user, claims->revision, expiry_s};
+  return credential{claims->user, claims->revision, expiry_s, {}, claims->sign_in};
 }
 
 void authenticator::by_end_user_token(const std::string& token,
@@ -342,10 +354,13 @@ bool authenticator::is_server(const request& r) const {
          CRYPTO_memcmp(value.data(), expected.data(), expected.size()) == 0;
 }
 
-std::optional<std::string> authenticator::token_for(const credential& checked) const {
+std::optional<std::string> authenticator::token_for(const credential& checked,
+                                                    bool can_sign_out) const {
   const auto account = accounts_->find(checked.user);
   if (!signer_ || !account || account->revision != checked.revision) return std::nullopt;
-  return signer_->sign({checked.user, account->revision, account->fingerprint}, now_s());
+  const auto sign_in = can_sign_out ? new_sign_in_id(now_ms_()) : std::optional(std::uint64_t{0});
+  if (!sign_in) return std::nullopt;
+  return signer_->sign({checked.user, account->revision, account->fingerprint, *sign_in}, now_s());
 }
 
 }  // namespace troupe::http

@@ -119,8 +119,10 @@ class authenticator {
   /// In its headers or query, and by the accounts that this node has now.
   [[nodiscard]] bool has_administrator_token(const request& r) const;
 
-  /// Nothing when the password has changed since it was checked, or authentication is off.
-  [[nodiscard]] std::optional<std::string> token_for(const credential& checked) const;
+  /// Nothing when the password has changed since it was checked, or authentication is off. Only a
+  /// token that `can_sign_out` has an ID, so no sign-out ends the tokens of programs.
+  [[nodiscard]] std::optional<std::string> token_for(const credential& checked,
+                                                     bool can_sign_out) const;
 
  private:
   /// A user, a password, the hash that it is compared with, and the account's revision.

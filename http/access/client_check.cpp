@@ -37,11 +37,12 @@ error group_not_confirmed() {
   return {error_code::no_leader, accounts_not_current().text, {}};
 }
 
-/// The user, NUL, the revision, the expiry and the hash of the service token, if there is one.
+/// The user, NUL, the revision, the expiry, the sign-in, and the hash of any service token.
 std::string client_name_of(const credential& checked) {
   auto name = checked.user + '\0';
   processors::append_fixed(name, checked.revision);
   processors::append_fixed(name, checked.expiry_s);
+  processors::append_fixed(name, checked.sign_in);
   return name + checked.service_token;
 }
 
@@ -51,7 +52,8 @@ std::string_view why_client_ended(const account_table& accounts, std::string_vie
   using processors::fixed_bytes;
   const credential checked{std::string(user), processors::read_fixed(rest),
                            processors::read_fixed(rest.substr(fixed_bytes)),
-                           std::string(rest.substr(2 * fixed_bytes))};
+                           std::string(rest.substr(3 * fixed_bytes)),
+                           processors::read_fixed(rest.substr(2 * fixed_bytes))};
   return checked.why_ended(accounts, checked.expiry_s == 0 ? 0 : system_now_ms());
 }
 

@@ -16,9 +16,10 @@ struct credential {
   std::uint64_t revision = 0;   ///< of the password; unused with a service token
   std::uint64_t expiry_s = 0;   ///< of a token from a sign-in, since the epoch; 0: none
   std::string service_token{};  ///< its hash
+  std::uint64_t sign_in = 0;    ///< see token_claims
 
-  /// Whether the service token is revoked or, without one, the user is deleted or has another
-  /// password. Revisions only rise, so that is final.
+  /// Whether the service token is revoked or, without one, the user has signed out, is deleted or
+  /// has another password. Revisions only rise, so that is final.
   [[nodiscard]] bool is_revoked(const account_table& accounts) const;
   /// Empty unless it is revoked or has expired.
   [[nodiscard]] std::string_view why_ended(const account_table& accounts,

@@ -9,6 +9,7 @@ namespace {
 /// Half of the shortest signature, HS256's 43 characters: each part is missing over 120 bits.
 constexpr std::size_t end_characters = 22;
 constexpr char front_mark = '~';
+constexpr std::string_view cookie_attributes = "; Path=/; HttpOnly; SameSite=Strict; Max-Age=";
 
 /// A cookie for each token: tabs may have different users, and a host may have several nodes.
 std::string cookie_prefix(std::string_view front) {
@@ -20,9 +21,12 @@ std::string cookie_prefix(std::string_view front) {
 split_token split_for_browser(std::string_view token, std::chrono::seconds lifetime) {
   const auto cut = token.size() - end_characters;
   const auto front = std::string(token.substr(0, cut)) + front_mark;
-  return {front,
-          cookie_prefix(front).append(token.substr(cut)) +
-              "; Path=/; HttpOnly; SameSite=Strict; Max-Age=" + std::to_string(lifetime.count())};
+  return {front, cookie_prefix(front).append(token.substr(cut)).append(cookie_attributes) +
+                     std::to_string(lifetime.count())};
+}
+
+std::string cookie_removal(std::string_view front) {
+  return cookie_prefix(front).append(cookie_attributes) + '0';
 }
 
 std::string join_token(std::string_view sent, std::string_view cookies) {

@@ -18,6 +18,9 @@ struct split_token {
 /// `token` must be signed.
 split_token split_for_browser(std::string_view token, std::chrono::seconds lifetime);
 
+/// The value of Set-Cookie that deletes the cookie of this front.
+std::string cookie_removal(std::string_view front);
+
 /// The whole token if `sent` is a front whose end is in `cookies`; otherwise `sent`.
 std::string join_token(std::string_view sent, std::string_view cookies);
 

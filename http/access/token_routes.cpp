@@ -1,11 +1,12 @@
 // Creates, lists and revokes service tokens: /admin/v1/tokens. The guard admits only
-// administrators.
+// administrators there. Any user can end their own sign-in: /admin/v1/sign-in.
 #include <algorithm>
 #include <cctype>
 
 #include "http/access/access_routes.hpp"
 #include "http/access/access_services.hpp"
 #include "http/access/service_token.hpp"
+#include "http/access/split_token.hpp"
 #include "http/wire/json_answer.hpp"
 #include "http/wire/long_answer.hpp"
 #include "processors/configuration.hpp"
@@ -95,10 +96,34 @@ void list_tokens(const account_table& accounts, const exchange_ptr& call) {
   call->respond(json_answer({{"tokens", std::move(rows)}}));
 }
 
+/// Every response deletes the cookie, which signs the browser out even if the write fails.
+void sign_out(const view_ptr& view, const exchange_ptr& call) {
+  const auto cookie = cookie_removal(call->request().header("accessToken").value_or(""));
+  const auto without_cookie = [cookie](response r) {
+    r.headers.emplace_back("Set-Cookie", cookie);
+    return r;
+  };
+  const auto& with = call->signed_in();
+  if (!with || with->sign_in == 0) {
+    return call->respond(
+        without_cookie(invalid_argument("only a sign-in with token=split can be ended")));
+  }
+  const token_command c{processors::auth::verb_token_sign_out, with->user, {}, {}, with->sign_in};
+  const auto applied = [call, without_cookie](const troupe::response&) {
+    call->respond(without_cookie(json_answer({{"user", call->user()}})));
+  };
+  const auto failed = [without_cookie](const error& why) { return without_cookie(answer_of(why)); };
+  view->group(std::string(processors::configuration::group_name))
+      .propose(raft::bytes(encode_token_command(c)), with_trace(call),
+               on_strand(call, applied, failed));
+}
+
 }  // namespace
 
 void add_token_routes(router& routes, const view_ptr& view, const access_services& access,
                       const std::function<std::uint64_t()>& now_ms) {
+  routes.add("DELETE", "/admin/v1/sign-in",
+             [view](const exchange_ptr& call, const std::string&) { sign_out(view, call); });
   const std::string path = "/admin/v1/tokens";
   routes.add("POST", path, [view, now_ms](const exchange_ptr& call, const std::string&) {
     create_token(view, call, now_ms());

@@ -32,6 +32,8 @@ class account_observer {
   virtual void token_put(std::string_view /*user*/, std::string_view /*name*/,
                          const token_record& /*r*/) {}
   virtual void token_erased(std::string_view /*user*/, std::string_view /*name*/) {}
+  /// `row` is as in token_rows.hpp, or empty if the user has none any more.
+  virtual void sign_outs_put(std::string_view /*user*/, std::string_view /*row*/) {}
 };
 
 }  // namespace troupe::processors::auth

@@ -22,6 +22,10 @@ void fields(auto& f, is<token_record> auto& m) {
 
 void fields(auto& f, is<token_command> auto& m) {
   f("user", m.user, as::name{user_bytes_max});
+  if (m.verb == verb_token_sign_out) {
+    f("sign-in", m.sign_in);
+    return;
+  }
   f("name", m.name, as::name{token_name_bytes_max});
   if (m.verb == verb_token_add) fields(f, m.record);
 }
@@ -41,7 +45,9 @@ std::string encode_token_record(const token_record& r) {
 raft::expected<token_command, codec::decode_error> decode_token_command(std::string_view bytes) {
   payload_reader r(bytes, token_format.version, payload_kind::command);
   const auto verb = r.text("verb");
-  if (verb != verb_token_add && verb != verb_token_remove) fail_unknown(r, verb);
+  if (verb != verb_token_add && verb != verb_token_remove && verb != verb_token_sign_out) {
+    fail_unknown(r, verb);
+  }
   return r.finish(r.read(token_command{verb, {}, {}}));
 }
 

@@ -1,5 +1,5 @@
-// token_messages: the commands and records of service tokens, which exist from feature level 4.
-// Structs own no texts. Independent of HTTP, and of how a token becomes a hash.
+// token_messages: the commands and records of service tokens, which exist from feature level 4, and
+// the command that signs out. Structs own no texts. Independent of HTTP and of how tokens are made.
 // docs/specification/log-format.md has the bytes.
 #pragma once
 
@@ -21,6 +21,7 @@ constexpr std::size_t tokens_per_user_max = 100;
 constexpr std::string_view token_verb_prefix = "TOKEN_";
 constexpr std::string_view verb_token_add = "TOKEN_ADD";  ///< refused if the name exists
 constexpr std::string_view verb_token_remove = "TOKEN_REMOVE";
+constexpr std::string_view verb_token_sign_out = "TOKEN_SIGN_OUT";  ///< from level 8; idempotent
 
 struct token_record {
   std::string_view hash;  ///< SHA-256 of the token, in hexadecimal
@@ -32,8 +33,9 @@ struct token_record {
 struct token_command {
   std::string_view verb;
   std::string_view user;
-  std::string_view name;
-  token_record record{};  ///< only for verb_token_add
+  std::string_view name;      ///< empty for verb_token_sign_out
+  token_record record{};      ///< only for verb_token_add
+  std::uint64_t sign_in = 0;  ///< only for verb_token_sign_out
   friend bool operator==(const token_command&, const token_command&) = default;
 };
 

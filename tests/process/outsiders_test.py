@@ -47,6 +47,7 @@ SIGNED_IN = """
     GET /nacos/ns/ops/distro/client /nacos/ns/ops/push/state /nacos/ns/ops/servers
     GET /nacos/ns/operator/switches /nacos/ns/ops/switches
     PUT /nacos/auth/users/password
+    DELETE /admin/v1/sign-in
     native vault:shards
     gRPC LockOperationRequest
 """
