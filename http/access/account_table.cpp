@@ -235,6 +235,13 @@ bool account_table::may_issue_in(std::string_view user, std::string_view app) co
   });
 }
 
+bool account_table::has_permission_in(std::string_view user, std::string_view namespace_id) const {
+  if (namespace_id.empty()) namespace_id = default_namespace;
+  return has_permission(user, [&](std::string_view, const resource_pattern& pattern) {
+    return matches_wildcard(pattern.namespace_id, namespace_id);
+  });
+}
+
 std::optional<std::string> account_table::owner_of_token(std::string_view hash) const {
   const std::shared_lock lock(guard_);
   const auto found = known_.token_owners.find(hash);

@@ -111,6 +111,8 @@ class account_table final : public processors::auth::account_observer {
                                      std::string_view action, bool is_fresh) const;
   /// Whether the user may issue end users' tokens for at least some of the app's actors.
   [[nodiscard]] bool may_issue_in(std::string_view user, std::string_view app) const;
+  /// Whether the user has any permission in this Nacos namespace, which is empty for the default.
+  [[nodiscard]] bool has_permission_in(std::string_view user, std::string_view namespace_id) const;
 
   /// The user who has the service token with this hash.
   [[nodiscard]] std::optional<std::string> owner_of_token(std::string_view hash) const;

@@ -12,6 +12,7 @@
 #include "nacos/http/nacos_extension.hpp"
 #include "nacos/http/namespace_table.hpp"
 #include "nacos/operations/catch_up.hpp"
+#include "nacos/operations/resources.hpp"
 #include "nacos/state/namespaces.hpp"
 #include "processors/configuration.hpp"
 
@@ -97,7 +98,10 @@ constexpr dialect v2{told_v2, failed_v2};
 class namespace_api : public std::enable_shared_from_this<namespace_api> {
  public:
   namespace_api(view_ptr view, const nacos_parts& parts)
-      : view_(std::move(view)), known_(parts.namespaces), configs_(parts.configs) {}
+      : view_(std::move(view)),
+        known_(parts.namespaces),
+        configs_(parts.configs),
+        accounts_(parts.access.accounts) {}
 
   void add_to(router& routes);
 
@@ -116,15 +120,19 @@ class namespace_api : public std::enable_shared_from_this<namespace_api> {
   void remove_v2(const exchange_ptr& call, const naming_parameters& p);
 
   void write(const exchange_ptr& call, const wanted& w, const dialect& d);
-  [[nodiscard]] json describe(const std::string& id, const named_namespace& n) const;
-  [[nodiscard]] json describe_default() const;
-  [[nodiscard]] json describe_all() const;
-  /// Null when there is none.
-  [[nodiscard]] json describe_one(const std::string& id) const;
+  // `user` is empty for a sender that may see everything.
+  [[nodiscard]] bool may_see(const std::string& user, const std::string& id) const;
+  [[nodiscard]] json describe(const std::string& user, const std::string& id,
+                              const named_namespace& n) const;
+  [[nodiscard]] json describe_default(const std::string& user) const;
+  [[nodiscard]] json describe_all(const std::string& user) const;
+  /// Null when there is none that the user may see.
+  [[nodiscard]] json describe_one(const std::string& user, const std::string& id) const;
 
   view_ptr view_;
   std::shared_ptr<const namespace_table> known_;
   std::shared_ptr<const config_table> configs_;
+  std::shared_ptr<const account_table> accounts_;
 };
 
 handler namespace_api::handled_by(method m, std::vector<const char*> required, bool is_v2) {
@@ -165,35 +173,46 @@ void namespace_api::add_to(router& routes) {
 
 // ---- what stands -------------------------------------------------------------------------------
 
-json namespace_api::describe(const std::string& id, const named_namespace& n) const {
+bool namespace_api::may_see(const std::string& user, const std::string& id) const {
+  return user.empty() || accounts_->has_permission_in(user, id);
+}
+
+json namespace_api::describe(const std::string& user, const std::string& id,
+                             const named_namespace& n) const {
+  const bool may_count =
+      user.empty() || accounts_->permits(user, config_resource(id), access_mode::read);
   json out = json::object();
   out["namespace"] = id;
   out["namespaceShowName"] = n.show_name;
   out["namespaceDesc"] = n.description;
   out["quota"] = shown_quota;
-  out["configCount"] = configs_->size(id);
+  out["configCount"] = may_count ? json(configs_->size(id)) : json(nullptr);
   out["type"] = type_custom;
   return out;
 }
 
-json namespace_api::describe_default() const {
+json namespace_api::describe_default(const std::string& user) const {
   // Configurations know it by the empty name.
-  auto out = describe("", {std::string(spaces::default_id), {}});
+  auto out = describe(user, "", {std::string(spaces::default_id), {}});
   out["namespaceDesc"] = nullptr;  // as the first release said
   out["type"] = type_default;
   return out;
 }
 
-json namespace_api::describe_all() const {
-  json all = json::array({describe_default()});
-  for (const auto& [id, n] : known_->list()) all.push_back(describe(id, n));
+json namespace_api::describe_all(const std::string& user) const {
+  json all = json::array();
+  if (may_see(user, "")) all.push_back(describe_default(user));
+  for (const auto& [id, n] : known_->list()) {
+    if (may_see(user, id)) all.push_back(describe(user, id, n));
+  }
   return all;
 }
 
-json namespace_api::describe_one(const std::string& id) const {
-  if (id.empty() || id == spaces::default_id) return describe_default();
+json namespace_api::describe_one(const std::string& user, const std::string& id) const {
+  if (!may_see(user, id)) return nullptr;
+  if (id.empty() || id == spaces::default_id) return describe_default(user);
   const auto found = known_->find(id);
-  return found ? describe(id, *found) : json(nullptr);
+  return found ? describe(user, id, *found) : json(nullptr);
 }
 
 // ---- writing -----------------------------------------------------------------------------------
@@ -215,16 +234,17 @@ void namespace_api::write(const exchange_ptr& call, const wanted& w, const diale
 void namespace_api::list_v1(const exchange_ptr& call, const naming_parameters& p) {
   if (p.flag("checkNamespaceIdExist").value_or(false)) {
     const auto id = p.text("customNamespaceId");
-    return call->respond(json_answer(json(!id.empty() && !describe_one(id).is_null())));
+    const bool exists = !id.empty() && !describe_one(call->user(), id).is_null();
+    return call->respond(json_answer(json(exists)));
   }
   if (p.find("show") == "all") {
     const auto id = p.text("namespaceId");
-    const auto one = describe_one(id);
+    const auto one = describe_one(call->user(), id);
     return call->respond(one.is_null()
                              ? plain_text(404, "caused: namespaceId [ " + id + " ] not exist;")
                              : json_answer(one));
   }
-  call->respond(rest_result_ok(describe_all()));
+  call->respond(rest_result_ok(describe_all(call->user())));
 }
 
 void namespace_api::add_v1(const exchange_ptr& call, const naming_parameters& p) {
@@ -248,12 +268,12 @@ void namespace_api::remove_v1(const exchange_ptr& call, const naming_parameters&
 // ---- v2 ----------------------------------------------------------------------------------------
 
 void namespace_api::list_v2(const exchange_ptr& call, const naming_parameters&) {
-  call->respond(result_ok(describe_all()));
+  call->respond(result_ok(describe_all(call->user())));
 }
 
 void namespace_api::show_v2(const exchange_ptr& call, const naming_parameters& p) {
   const auto id = p.text("namespaceId");
-  auto one = describe_one(id);
+  auto one = describe_one(call->user(), id);
   call->respond(one.is_null() ? result_error(404, nacos_code::namespace_not_exist,
                                              "namespaceId [ " + id + " ] not exist")
                               : result_ok(std::move(one)));

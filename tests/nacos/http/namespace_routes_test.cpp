@@ -2,7 +2,7 @@
 #include <catch2/catch.hpp>
 #include <nlohmann/json.hpp>
 
-#include "tests/http/running_server.hpp"
+#include "tests/http/secured_server.hpp"
 
 namespace namespace_routes_test {
 
@@ -125,6 +125,34 @@ TEST_CASE("without a leader namespaces are read, and a write says that it failed
   CHECK(form(s, "POST", v2, "namespaceId=x&namespaceName=X").body ==
         R"({"code":30000,"message":"server error","data":)"
         R"("The Raft Group [nacos_config] did not find the Leader node"})");
+}
+
+TEST_CASE_METHOD(secured_server, "a user sees only the namespaces of their permissions",
+                 "[namespaces]") {
+  const auto made = form(
+      "POST", v1, "customNamespaceId=dev&namespaceName=Development&namespaceDesc=for+tests",
+      as("nacos"));
+  REQUIRE(made.body == "true");
+  add_user("ann", "readers", "d*:*:*", "r");
+  add_user("bob", "writers", ":g:config/a", "w");
+  add_user("eve", "clerks", "@actor:*:*", "rw");
+  const auto listed = [&](const std::string& target, const std::string& user) {
+    return json::parse(get(target, as(user)).body).at("data");
+  };
+  for (const auto& target : {v1, v2 + "/list"}) {
+    CHECK(listed(target, "nacos").size() == 2);
+    CHECK(listed(target, "ann") == json::parse('[' + of_dev + ']'));
+    CHECK(listed(target, "eve") == json::array());
+    const auto of_bob = listed(target, "bob");
+    REQUIRE(of_bob.size() == 1);
+    CHECK(of_bob[0].at("namespaceShowName") == "public");
+    CHECK(of_bob[0].at("configCount").is_null());
+  }
+  for (const auto& target : {v1 + "?show=all&namespaceId=dev", v2 + "?namespaceId=dev"}) {
+    CHECK(get(target, as("ann")).status == 200);
+    CHECK(get(target, as("bob")).status == 404);
+  }
+  CHECK(get(v1 + "?checkNamespaceIdExist=true&customNamespaceId=dev", as("bob")).body == "false");
 }
 
 }  // namespace namespace_routes_test
