@@ -1,4 +1,5 @@
-// The console's requests to the node that served it. A failure is a Rejection with the node's text.
+// The console's requests to the node that served it. Each has a timeout, and fails with a
+// Rejection, which has the node's text, or with NoResponse.
 import { parseExact } from "./exact_json.js";
 import { base64Of, byteStringOf } from "./key_text.js";
 import { t } from "./language.js";
@@ -16,7 +17,14 @@ import { listedTimes, schemaTimes } from "./times.js";
 /** @typedef {Record<string, string | number | boolean | undefined | null>} Parameters */
 /**
  * @typedef {{headers?: Record<string, string>, body?: BodyInit, once?: boolean, signal?:
- * AbortSignal}} Options
+ * AbortSignal, timeoutMs?: number, changesNothing?: boolean}} Options
+ */
+/**
+ * One action of the user, with its repeats after an unknown outcome; see submit.js.
+ * @typedef {object} Submission
+ * @property {string} key its idempotency key
+ * @property {boolean} isRepeat an earlier attempt may have been applied
+ * @property {Record<string, any>} kept what else must be the same in each attempt
  */
 /** @typedef {{app: string, type: string, key: string}} Actor */
 /** @typedef {{name: string, tenant?: string}} Scope an app, or one of its tenants */
@@ -35,6 +43,23 @@ const TOKEN = "troupe.token";
 /** The errors for an unauthenticated client. A user without permission gets a different one. */
 const UNKNOWN_USER = /user not found|token invalid|token expired|invalid signature/i;
 const MISSING_PERMISSION = /lacks the permission (\S+) on (.+)/s;
+/** Nacos routes have no code for an unknown outcome. These of their server errors are certain. */
+const NOT_APPLIED = /md5 may have changed|did not find the Leader|operation failed|no matched ip/i;
+/** Statuses after which the same request may succeed. */
+const TRANSIENT = [403, 421, 429];
+
+/** A node gives up on a write after 10 s, and its own error says more than a timeout here. */
+const TIMEOUT_MS = 15_000;
+/** For the routes on which a node would wait longer by default. */
+const WITHIN_TIMEOUT = { timeout_ms: 10_000 };
+/** A node ends a long poll after 30 s. */
+const POLL_TIMEOUT_MS = 45_000;
+const ARCHIVE_TIMEOUT_MS = 300_000;
+
+/** How far the node's clock is ahead of the browser's, at least. */
+let skewMs = 0;
+/** The present by the node's clock, to within a second. */
+export const nodeTime = () => Date.now() + skewMs;
 
 /** @type {(isChange: boolean) => Promise<boolean>} */
 let signIn = async () => false;
@@ -47,7 +72,24 @@ export function onUnknownUser(callback) {
   signIn = callback;
 }
 
-export class Rejection extends Error {
+export class Failure extends Error {
+  /** The request was a change, and may or may not have been applied. */
+  mayHaveChanged = false;
+  /** It says nothing about the request itself, so a repeat may succeed. */
+  isTransient = true;
+
+  /** Marks the outcome as unknown, and says so in the message. */
+  withUnknownOutcome() {
+    this.mayHaveChanged = true;
+    this.message = `${this.message.replace(/([^.。;])[;\s]*$/, "$1.")} ${t("error.unknown")}`;
+    return this;
+  }
+}
+
+/** The connection has failed or timed out, or a proxy has responded in the node's place. */
+export class NoResponse extends Failure {}
+
+export class Rejection extends Failure {
   /**
    * @param {number} status
    * @param {string} message
@@ -63,6 +105,7 @@ export class Rejection extends Error {
     this.unknownUser = status === 403 && !this.forbidden && UNKNOWN_USER.test(message);
     /** Another user has published in the meantime. */
     this.raced = /server md5 may have changed/.test(message);
+    this.isTransient = (status >= 500 && !this.raced) || TRANSIENT.includes(status);
     if (this.raced) this.message = t("error.raced");
     if (this.forbidden) this.message = t("error.forbidden");
     const [, action, resource] = MISSING_PERMISSION.exec(message) ?? [];
@@ -71,15 +114,52 @@ export class Rejection extends Error {
   }
 }
 
-/** @param {Response} response */
-async function rejectionOf(response) {
+/**
+ * @param {Response} response
+ * @param {boolean} isChange
+ */
+async function rejectionOf(response, isChange) {
+  const { status } = response;
   const text = await response.text();
+  let rejection;
   try {
     const { data, message, code } = JSON.parse(text);
-    return new Rejection(response.status, typeof data === "string" ? data : message, code);
+    rejection = new Rejection(status, typeof data === "string" ? data : message, code);
   } catch {
     // The body is plain text.
-    return new Rejection(response.status, text);
+    rejection = new Rejection(status, text);
+  }
+  const isUnknown =
+    typeof rejection.code === "string"
+      ? ["outcome_unknown", "internal"].includes(rejection.code)
+      : status === 500 && !NOT_APPLIED.test(text);
+  return isChange && isUnknown ? rejection.withUnknownOutcome() : rejection;
+}
+
+/**
+ * The whole response, or null if it has not arrived in time.
+ * @param {string} target
+ * @param {RequestInit} sent
+ * @param {Options} options
+ */
+async function receive(target, sent, { signal, timeoutMs = TIMEOUT_MS }) {
+  const timeout = AbortSignal.timeout(timeoutMs);
+  // A header that cannot be sent is an error of the input, and not a lost response.
+  const headers = new Headers(sent.headers);
+  const sentAt = Date.now();
+  try {
+    const response = await fetch(target, {
+      ...sent,
+      headers,
+      signal: signal ? AbortSignal.any([signal, timeout]) : timeout,
+    });
+    // The header has whole seconds.
+    const date = Date.parse(response.headers.get("Date") ?? "");
+    if (date) skewMs = Math.min(Math.max(0, date - Date.now()), date + 1000 - sentAt);
+    await response.clone().arrayBuffer();
+    return response;
+  } catch {
+    return null;
   }
 }
 
@@ -97,21 +177,24 @@ async function request(method, path, parameters, options) {
   const form = new URLSearchParams(given.map(([key, value]) => [key, String(value)]));
   const isForm = method === "POST" && options.body === undefined;
   const token = sessionStorage.getItem(TOKEN);
-  const response = await fetch(pathOf(isForm || form.size === 0 ? path : `${path}?${form}`), {
+  const isChange = method !== "GET" && !options.changesNothing;
+  /** @type {RequestInit} */
+  const sent = {
     method,
-    signal: options.signal,
     headers: { ...(token ? { accessToken: token } : {}), ...options.headers },
     body: isForm ? form : options.body,
     // A node redirects no change, and following a proxy's redirect could repeat it.
     redirect: method === "GET" ? "follow" : "manual",
-  });
-  if (!(await isFromNode(method, path, response))) {
-    const { status } = response;
-    throw new Error(method === "GET" ? t("error.status", { status }) : t("error.noAnswer"));
+  };
+  const target = pathOf(isForm || form.size === 0 ? path : `${path}?${form}`);
+  const response = await receive(target, sent, options);
+  if (!response || !(await isFromNode(method, path, response))) {
+    const lost = new NoResponse(t("error.noAnswer"));
+    throw isChange ? lost.withUnknownOutcome() : lost;
   }
   if (response.ok) return response;
-  const rejection = await rejectionOf(response);
-  if (rejection.unknownUser && !options.once && (await signIn(method !== "GET"))) {
+  const rejection = await rejectionOf(response, isChange);
+  if (rejection.unknownUser && !options.once && (await signIn(isChange))) {
     return request(method, path, parameters, { ...options, once: true });
   }
   throw rejection;
@@ -205,18 +288,15 @@ const actorTarget = ({ app, type, key }, ...rest) =>
   isDotSegment(encodeURIComponent(key))
     ? [actorsPath(app, type, "-", ...rest), { key }]
     : [actorsPath(app, type, key, ...rest), {}];
-/**
- * @param {string} key empty for none
- * @returns {Record<string, string>}
- */
-const idempotent = (key) => (key ? { "Idempotency-Key": byteStringOf(key) } : {});
+/** @param {Submission} submission */
+const idempotent = ({ key }) => ({ "Idempotency-Key": byteStringOf(key) });
 /**
  * @param {string} body
- * @param {string} idempotencyKey
+ * @param {Submission} [submission]
  */
-const jsonBody = (body, idempotencyKey) => ({
+const jsonBody = (body, submission) => ({
   body,
-  headers: { "Content-Type": "application/json", ...idempotent(idempotencyKey) },
+  headers: { "Content-Type": "application/json", ...(submission && idempotent(submission)) },
 });
 
 export const accounts = {
@@ -227,7 +307,8 @@ export const accounts = {
   async login(username, password) {
     // The end of the token comes as a cookie that scripts cannot read.
     const form = { username, password, token: "split" };
-    const data = await json("POST", `${ACCOUNTS}/login`, form, { once: true });
+    const options = { once: true, changesNothing: true };
+    const data = await json("POST", `${ACCOUNTS}/login`, form, options);
     sessionStorage.setItem(TOKEN, data.accessToken);
   },
   forget: () => sessionStorage.removeItem(TOKEN),
@@ -272,6 +353,11 @@ export const cluster = {
   state: () => json("GET", "/nacos/v1/console/server/state"),
   /** @returns {Promise<{modules: string[], pages: {title: string, path: string}[]}>} */
   modules: () => json("GET", "/console/modules", {}, { once: true }),
+  /**
+   * Needs no login and no group, so a node that runs responds at once.
+   * @param {number} timeoutMs
+   */
+  ping: (timeoutMs) => request("GET", "/console/modules", {}, { once: true, timeoutMs }),
   node: () => json("GET", "/admin/v1/node"),
   /**
    * @param {AbortSignal} signal
@@ -325,22 +411,23 @@ export const cluster = {
   query: async (group, text, consistency) =>
     (await request("GET", `${groupPath(group)}/query`, { text, consistency }, {})).text(),
   /**
+   * A plain processor has no idempotency keys, so the command gets a session of its own.
    * @param {string} group
    * @param {string} text
+   * @param {Submission} submission
    */
-  command: async (group, text) =>
-    (await request("POST", `${groupPath(group)}/command`, {}, { body: text })).text(),
+  async command(group, text, { kept }) {
+    const path = groupPath(group);
+    kept.opened ??= await json("POST", `${path}/sessions`, {}, { body: "", changesNothing: true });
+    const { session } = kept.opened;
+    return (await request("POST", `${path}/command`, { session }, { body: text })).text();
+  },
   /**
    * @param {string} group
    * @param {number} to
    */
   transfer: (group, to) =>
-    json(
-      "POST",
-      `${groupPath(group)}/transfer`,
-      {},
-      { body: JSON.stringify({ to: String(to) }), headers: { "Content-Type": "application/json" } },
-    ),
+    json("POST", `${groupPath(group)}/transfer`, {}, jsonBody(JSON.stringify({ to: String(to) }))),
 };
 
 export const kinds = {
@@ -352,15 +439,21 @@ export const kinds = {
    */
   list: (kind, after, limit) =>
     json("GET", `/admin/v1/kinds/${encodeURIComponent(kind)}/groups`, { after, limit }),
-  /** @param {string} name KIND:KEY */
-  create: (name) => json("PUT", groupPath(name), {}, { headers: { "If-None-Match": "*" } }),
+  /**
+   * @param {string} name KIND:KEY, which must be new
+   * @param {Submission} submission
+   */
+  create: (name, submission) =>
+    json("PUT", groupPath(name), WITHIN_TIMEOUT, {
+      headers: { "If-None-Match": "*", ...idempotent(submission) },
+    }),
   /**
    * @param {string} name
    * @returns {Promise<string>} KIND:KEY@ID
    */
   exactName: async (name) => (await json("GET", `${groupPath(name)}/id`)).exact_name,
   /** @param {string} name */
-  remove: (name) => json("DELETE", groupPath(name)),
+  remove: (name) => json("DELETE", groupPath(name), WITHIN_TIMEOUT),
 };
 
 export const namespaces = {
@@ -377,16 +470,21 @@ export const namespaces = {
     }));
   },
   /**
-   * @param {string} id may be empty: the server generates one
+   * @param {string} wanted its ID, or empty for a random one
    * @param {string} name
    * @param {string} description
+   * @param {Submission} submission
    */
-  create: (id, name, description) =>
-    change("POST", NAMESPACES, {
+  async create(wanted, name, description, { key, isRepeat }) {
+    // The server would generate another ID for each attempt.
+    const id = wanted || key;
+    if (isRepeat && (await namespaces.list()).some((n) => n.id === id && n.name === name)) return;
+    await change("POST", NAMESPACES, {
       customNamespaceId: id,
       namespaceName: name,
       namespaceDesc: description,
-    }),
+    });
+  },
   /**
    * @param {string} id
    * @param {string} name
@@ -455,11 +553,24 @@ export const configurations = {
    * @param {string} content
    * @param {Parameters} details
    * @param {string} md5
+   * @param {Submission} submission
    */
-  publish: (c, content, details, md5) =>
-    change("POST", CONFIGS, { ...whole(c), ...details, content }, { casMd5: md5 || "none" }),
-  /** @param {Configuration} c */
-  remove: (c) => change("DELETE", CONFIGS, whole(c)),
+  async publish(c, content, details, md5, { isRepeat }) {
+    /** @type {Record<string, string>} */
+    const condition = md5 ? { "X-Troupe-If-Match": md5 } : { casMd5: "none" };
+    try {
+      await change("POST", CONFIGS, { ...whole(c), ...details, content }, condition);
+    } catch (failure) {
+      const mayBeOwn = isRepeat && failure instanceof Rejection && failure.raced;
+      if (!mayBeOwn || (await configurations.get(c))?.content !== content) throw failure;
+    }
+  },
+  /**
+   * Rejected if the configuration exists with another `md5`.
+   * @param {Configuration} c
+   * @param {string} md5
+   */
+  remove: (c, md5) => change("DELETE", CONFIGS, whole(c), { "X-Troupe-If-Match": md5 }),
   /**
    * A zip file of the matching configurations.
    * @param {string} namespace
@@ -468,7 +579,8 @@ export const configurations = {
    */
   async export(namespace, dataId, group) {
     const names = { tenant: tenant(namespace), dataId, group, appName: "", ids: "" };
-    return (await request("GET", CONFIGS, { exportV2: true, ...names }, {})).blob();
+    const options = { timeoutMs: ARCHIVE_TIMEOUT_MS };
+    return (await request("GET", CONFIGS, { exportV2: true, ...names }, options)).blob();
   },
   /**
    * @param {string} namespace
@@ -479,7 +591,7 @@ export const configurations = {
    */
   async import(namespace, form, policy) {
     const wanted = { import: true, namespace: tenant(namespace), policy };
-    const data = await json("POST", CONFIGS, wanted, { body: form });
+    const data = await json("POST", CONFIGS, wanted, { body: form, timeoutMs: ARCHIVE_TIMEOUT_MS });
     if (data.code !== 200) throw new Rejection(data.code, data.message);
     return data.data;
   },
@@ -527,9 +639,10 @@ const schemaOf = (body) => body.content["application/json"].schema;
  * @param {Scope} scope
  * @param {string} route
  * @param {Parameters} [parameters]
+ * @param {Submission} [submission] for a route that takes an idempotency key
  */
-const operate = ({ name, tenant }, route, parameters) =>
-  json("POST", `${appPath(name)}/${route}`, { ...parameters, tenant }, { body: "" });
+const operate = ({ name, tenant }, route, parameters, submission) =>
+  json("POST", `${appPath(name)}/${route}`, { ...parameters, tenant }, jsonBody("", submission));
 
 export const apps = {
   /** @returns {Promise<string[]>} */
@@ -603,8 +716,15 @@ export const apps = {
   resolve: (scope, how, id) => operate(scope, how, { id }),
   /**
    * @param {Scope} scope
-   * @param {"retry" | "drop"} how
    * @param {Record<string, string>} selection a filter, or `all`
+   * @returns {Promise<{count: number, can_retry: number, until: string}>}
+   */
+  countLetters: ({ name, tenant }, selection) =>
+    json("GET", `${appPath(name)}/dead-letter-count`, { ...selection, tenant }),
+  /**
+   * @param {Scope} scope
+   * @param {"retry" | "drop"} how
+   * @param {Record<string, string>} selection a filter or `all`, and the `until` of its count
    * @returns {Promise<{count: number, skipped: number}>}
    */
   resolveAll: (scope, how, selection) => operate(scope, how, selection),
@@ -658,15 +778,17 @@ export const actors = {
   /**
    * @param {Actor} actor
    * @param {"pause" | "resume" | "purge" | "delete"} how
+   * @param {Submission} submission
    */
-  control: ({ app, type, key }, how) =>
-    json("POST", `${appPath(app)}/${how}-actor`, { type, key }, { body: "" }),
+  control: ({ app, type, key }, how, submission) =>
+    operate({ name: app }, `${how}-actor`, { type, key }, submission),
   /**
    * @param {Actor} actor
    * @param {string} timer
+   * @param {Submission} submission
    */
-  cancelTimer: ({ app, type, key }, timer) =>
-    json("POST", `${appPath(app)}/cancel-timer`, { type, key, timer }, { body: "" }),
+  cancelTimer: ({ app, type, key }, timer, submission) =>
+    operate({ name: app }, "cancel-timer", { type, key, timer }, submission),
   /**
    * Null if the actor has neither state nor pending work.
    * @param {Actor} actor
@@ -683,10 +805,17 @@ export const actors = {
    * @param {Actor} actor
    * @param {string} name
    * @param {string} message JSON
-   * @param {string} idempotencyKey
+   * @param {Submission} submission
    */
-  call: (actor, name, message, idempotencyKey) =>
-    exactJson("POST", ...actorTarget(actor, name), jsonBody(message, idempotencyKey)),
+  call: (actor, name, message, submission) =>
+    exactJson("POST", ...actorTarget(actor, name), jsonBody(message, submission)),
+  /**
+   * @param {Actor} actor
+   * @param {string} name
+   * @param {string} message JSON
+   */
+  query: (actor, name, message) =>
+    exactJson("POST", ...actorTarget(actor, name), { ...jsonBody(message), changesNothing: true }),
   /**
    * @param {Actor} actor
    * @param {string | undefined} cursor
@@ -694,7 +823,8 @@ export const actors = {
    */
   events(actor, cursor, signal) {
     const [path, parameters] = actorTarget(actor, "events");
-    return exactJson("GET", path, { ...parameters, cursor, limit: EVENTS_PER_POLL }, { signal });
+    const options = { signal, timeoutMs: POLL_TIMEOUT_MS };
+    return exactJson("GET", path, { ...parameters, cursor, limit: EVENTS_PER_POLL }, options);
   },
 };
 
@@ -717,31 +847,32 @@ export const runs = {
    * Counts as many as one request may read.
    * @param {string} app
    * @param {string} type
-   * @param {RunFilter} filter
+   * @param {RunFilter & {from?: string | null}} filter
    */
   async count(app, type, filter) {
     /** @type {{counts: {count: number}[], next: string | null}} */
     const page = await json("GET", actorsPath(app, type), { runs: "count", ...filter });
     const count = page.counts.reduce((sum, one) => sum + one.count, 0);
-    return { count, hasMore: page.next !== null };
+    return { count, hasMore: page.next !== null, next: page.next };
   },
   /**
    * @param {string} app
    * @param {RunOperation} how
    * @param {Parameters} selection
+   * @param {Submission} submission
    * @returns {Promise<{count: number, failures: {message: string, count: number, key: string}[],
    * interrupted: boolean, next: string | null}>}
    */
-  operate: (app, how, selection) =>
-    json("POST", `${appPath(app)}/${how}-runs`, selection, { body: "" }),
+  operate: (app, how, selection, submission) =>
+    operate({ name: app }, `${how}-runs`, selection, submission),
   /** @param {Actor} run */
-  status: (run) => actors.call(run, "status", "{}", ""),
+  status: (run) => actors.query(run, "status", "{}"),
   /**
    * @param {Actor} run
    * @param {number} from the number of the page's first step
    * @param {number} [limit]
    */
-  steps: (run, from, limit) => actors.call(run, "steps", JSON.stringify({ from, limit }), ""),
+  steps: (run, from, limit) => actors.query(run, "steps", JSON.stringify({ from, limit })),
 };
 
 export const keys = {
@@ -767,15 +898,16 @@ export const keys = {
   /**
    * @param {string} key percent-encoded
    * @param {string} value
-   * @param {{version?: number, ttlMs?: number, idempotencyKey: string}} how `version` is the one
-   *   to replace; without it, the key must be new
+   * @param {{version?: number, ttlMs?: number}} how `version` is the one to replace; without it,
+   *   the key must be new
+   * @param {Submission} submission
    */
-  put(key, value, { version, ttlMs, idempotencyKey }) {
+  put(key, value, { version, ttlMs }, submission) {
     if (isDotSegment(key)) {
       const operation = { op: "put", value: base64Of(value), ttl_ms: ttlMs };
-      return writeByTransaction(key, version, operation, idempotencyKey);
+      return writeByTransaction(key, version, operation, submission);
     }
-    const headers = { ...versionCondition(version), ...idempotent(idempotencyKey) };
+    const headers = { ...versionCondition(version), ...idempotent(submission) };
     return json("PUT", keyPath(key), { ttl_ms: ttlMs }, { body: value, headers });
   },
   /**
@@ -784,21 +916,23 @@ export const keys = {
    */
   remove: (key, version) =>
     isDotSegment(key)
-      ? writeByTransaction(key, version, { op: "delete" }, "")
+      ? writeByTransaction(key, version, { op: "delete" })
       : json("DELETE", keyPath(key), {}, { headers: versionCondition(version) }),
   /**
    * @param {{if: object[], then: object[], else?: object[]}} transaction
-   * @param {string} idempotencyKey
+   * @param {Submission} [submission]
    */
-  transact: (transaction, idempotencyKey) =>
-    json("POST", "/kv/v1", {}, jsonBody(JSON.stringify(transaction), idempotencyKey)),
+  transact: (transaction, submission) =>
+    json("POST", "/kv/v1", {}, jsonBody(JSON.stringify(transaction), submission)),
   /**
    * @param {string} prefix
    * @param {string | undefined} cursor
    * @param {AbortSignal} signal
    */
-  watch: (prefix, cursor, signal) =>
-    json("GET", "/kv/v1", { watch: true, prefix, cursor, limit: EVENTS_PER_POLL }, { signal }),
+  watch(prefix, cursor, signal) {
+    const options = { signal, timeoutMs: POLL_TIMEOUT_MS };
+    return json("GET", "/kv/v1", { watch: true, prefix, cursor, limit: EVENTS_PER_POLL }, options);
+  },
 };
 
 /**
@@ -813,12 +947,12 @@ const versionCondition = (version) =>
  * @param {string} key
  * @param {number | undefined} version
  * @param {object} operation
- * @param {string} idempotencyKey
+ * @param {Submission} [submission]
  * @returns {Promise<void>}
  */
-async function writeByTransaction(key, version, operation, idempotencyKey) {
+async function writeByTransaction(key, version, operation, submission) {
   const condition = version === undefined ? { key, exists: false } : { key, version };
   const transaction = { if: [condition], then: [{ key, ...operation }] };
-  const { succeeded } = await keys.transact(transaction, idempotencyKey);
+  const { succeeded } = await keys.transact(transaction, submission);
   if (!succeeded) throw new Rejection(412, t("key.changed"));
 }

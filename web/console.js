@@ -1,11 +1,11 @@
 // The console: routes the URL to a page, refreshes it, and remembers the namespace and theme.
 import { keepInAddress, linkTo, readAddress } from "./address.js";
-import { apps, namespaces, Rejection } from "./api.js";
+import { apps, namespaces, NoResponse, Rejection } from "./api.js";
 import { closeDialogs } from "./dialog.js";
 import { formatExact } from "./exact_json.js";
 import { health } from "./health.js";
 import { chooseOtherLanguage, locale, t } from "./language.js";
-import { findOtherNodes, lostNodeNotice } from "./lost_node.js";
+import { findOtherNodes, lostNodeNotice, watchNode } from "./lost_node.js";
 import { loadModules, modules } from "./modules.js";
 import { knownKinds } from "./overview.js";
 import { button, h, nodesOf, notice, replace, tag } from "./page.js";
@@ -131,6 +131,8 @@ const user = h("span", { class: "account" });
 let current = null;
 
 let isLost = false;
+/** Whether the node has responded to the last request of the page, and to the last ping. */
+const responded = { page: true, ping: true };
 
 /** Users who may not read the verdict see only whether the node has stopped responding. */
 function showIndicator() {
@@ -142,14 +144,17 @@ function showIndicator() {
   if (indicator.textContent !== (shown ? shown.textContent : "")) replace(indicator, shown);
 }
 
-/** @param {boolean} responds */
-function noteResponse(responds) {
-  isLost = !responds;
+/**
+ * @param {boolean} responds
+ * @param {keyof typeof responded} [to]
+ */
+function noteResponse(responds, to = "page") {
+  responded[to] = responds;
+  isLost = !responded.page || !responded.ping;
   showIndicator();
-  const outdated = isLost && current?.loaded;
-  if (!outdated) lostNode.replaceChildren();
-  else if (!lostNode.hasChildNodes()) replace(lostNode, lostNodeNotice(outdated.timeMs));
-  main.classList.toggle("outdated", Boolean(outdated));
+  if (!isLost) lostNode.replaceChildren();
+  else if (!lostNode.hasChildNodes()) replace(lostNode, lostNodeNotice(current?.loaded?.timeMs));
+  main.classList.toggle("outdated", isLost);
 }
 
 function showFindings() {
@@ -220,8 +225,7 @@ async function refresh(page) {
       if (failure.status === 403) return;
     } else {
       noteResponse(false);
-      if (page.shown === "") replace(page.region, notice(t("live.lost"), true));
-      if (!(failure instanceof TypeError)) console.error(failure);
+      if (!(failure instanceof NoResponse)) console.error(failure);
     }
   }
   const pauseMs = (!isLost && page.loaded && page.refreshMs?.(page.loaded.data)) || REFRESH_MS;
@@ -256,6 +260,9 @@ function open() {
   if (!page.region.isConnected) main.append(page.region);
   main.querySelector(".titled, h1")?.after(lostNode, summary, findings);
   main.append(secondaryFindings);
+  // The notice has the time and the links of one page.
+  lostNode.replaceChildren();
+  noteResponse(true);
   showFindings();
   refresh(page);
 }
@@ -412,6 +419,7 @@ if (location.hash.length < 3) {
     linkTo("start", [], inNamespace(localStorage.getItem(NAMESPACE) ?? "public")),
   );
 }
+watchNode((responds) => noteResponse(responds, "ping"));
 await session.begin();
 health.watch(() => {
   showIndicator();

@@ -1,8 +1,29 @@
-// Stackable modal dialogs. On failure a dialog shows the error and stays open.
+// Modal dialogs, which submit as submit.js says. On failure a dialog shows the error and stays
+// open. A page has one at a time; only the prompt to sign in opens above it.
 import { t } from "./language.js";
-import { h, wordsOf } from "./page.js";
+import { h } from "./page.js";
+import { isInFlight, onSubmit } from "./submit.js";
 
 /** @typedef {import("./page.js").Child} Child */
+/** @typedef {import("./api.js").Submission} Submission */
+
+const CONFIRMATION_MS = 6000;
+const confirmation = h("div", { class: "confirmation", role: "status" });
+let confirmationTimer = 0;
+
+/**
+ * Says for a few seconds that an action has succeeded.
+ * @param {string} text
+ */
+export function announce(text) {
+  if (!confirmation.isConnected) document.body.append(confirmation);
+  confirmation.textContent = text;
+  clearTimeout(confirmationTimer);
+  confirmationTimer = window.setTimeout(() => confirmation.replaceChildren(), CONFIRMATION_MS);
+}
+
+/** @param {string} title of the dialog */
+export const doneText = (title) => t("submit.done", { action: title.replace(/[?？]$/, "") });
 
 /** @param {string | undefined} key */
 function focusAgain(key) {
@@ -16,9 +37,11 @@ function focusAgain(key) {
  * Opens a dialog. Resolves with the result of `act` once it succeeds, or with undefined if the
  * dialog is cancelled. `closing` receives the form's data in either case; `cancel` labels the
  * cancel button. Navigating to another page cancels the dialog, unless `ofPage` is false.
+ * `done` is announced after a success: pass "" if `act` changes nothing, or shows its own result.
  * @template T
  * @param {{title: string, body: Child, action: string, danger?: boolean, cancel?: string,
- *   ofPage?: boolean, act: (form: FormData) => Promise<T> | T,
+ *   ofPage?: boolean, done?: string,
+ *   act: (form: FormData, submission: Submission) => Promise<T> | T,
  *   closing?: (form: FormData) => void}} wanted
  * @returns {Promise<T | true | undefined>}
  */
@@ -29,9 +52,12 @@ export function ask({
   danger,
   cancel = t("cancel"),
   ofPage = true,
+  done = ofPage ? doneText(title) : "",
   act,
   closing,
 }) {
+  if (ofPage && document.querySelector("dialog.of-page[open]")) return Promise.resolve(undefined);
+  announce("");
   const opener =
     document.activeElement instanceof HTMLElement
       ? document.activeElement.dataset.focus
@@ -39,41 +65,35 @@ export function ask({
   return new Promise((resolve) => {
     /** @type {T | true | undefined} */
     let result;
-    const failure = h("p", { class: "why", role: "alert" });
+    const outcome = h("div", { class: "result" });
     const go = h("button", { type: "submit", class: danger && "danger" }, action);
     const leave = h(
       "button",
       { type: "button", class: "quiet", onclick: () => dialog.close() },
       cancel,
     );
-    /** @param {SubmitEvent} event */
-    const submit = async (event) => {
-      event.preventDefault();
-      if (go.disabled) return;
-      go.disabled = true;
-      failure.textContent = "";
-      try {
-        result = (await act(new FormData(form))) ?? true;
-        dialog.close();
-      } catch (error) {
-        failure.textContent = wordsOf(error);
-      }
-      go.disabled = false;
-    };
     const form = h(
       "form",
-      { onsubmit: submit },
+      {},
       h("h2", {}, title),
       body,
-      failure,
+      outcome,
       h("div", { class: "actions" }, leave, go),
     );
+    onSubmit(form, outcome, act, (value) => {
+      result = value ?? true;
+      dialog.close();
+      announce(done);
+    });
     const dialog = h(
       "dialog",
       {
         "aria-label": title,
         class: ofPage && "of-page",
+        oncancel: (/** @type {Event} */ event) => isInFlight(form) && event.preventDefault(),
         onclose: () => {
+          // Browsers let a second Escape close a dialog in any case.
+          if (isInFlight(form)) return dialog.showModal();
           closing?.(new FormData(form));
           dialog.remove();
           if (dialog.classList.contains("over")) return;
@@ -93,11 +113,12 @@ export function ask({
  * @param {string} title
  * @param {string} body
  * @param {string} action
- * @param {() => Promise<unknown>} act
+ * @param {(submission: Submission) => Promise<unknown>} act
  * @param {boolean} [danger]
  */
 export async function confirm(title, body, action, act, danger) {
-  return Boolean(await ask({ title, action, danger, body: h("p", {}, body), act }));
+  const wanted = { title, action, danger, body: h("p", {}, body) };
+  return Boolean(await ask({ ...wanted, act: (_, submission) => act(submission) }));
 }
 
 /**
@@ -132,10 +153,10 @@ export function watched(fields, keep) {
   return region;
 }
 
-/** Closes the previous page's dialogs after navigation. */
+/** Closes the previous page's dialogs after navigation, unless their outcome is still to come. */
 export function closeDialogs() {
   /** @type {NodeListOf<HTMLDialogElement>} */
-  const open = document.querySelectorAll("dialog.of-page");
+  const open = document.querySelectorAll("dialog.of-page:not(:has([aria-busy=true]))");
   for (const dialog of [...open].reverse()) {
     dialog.classList.add("over");
     dialog.close();

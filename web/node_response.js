@@ -4,7 +4,8 @@
 /** The JSON result of every write has one of these members, except for an actor's own result. */
 const RESULT_MEMBERS = (
   "accepted accessToken committed copy count created deleted differing in_use kept level " +
-  "possible removed state succeeded taken time_ms token user username version view withdrawn"
+  "possible removed session state succeeded taken time_ms token user username version view " +
+  "withdrawn"
 ).split(" ");
 /** A gateway in Java uses the formats of Nacos for its own 503. */
 const UNAVAILABLE_REASONS = [

@@ -158,14 +158,8 @@ export const card = (label, value, bad) =>
 export const notice = (text, bad) =>
   h("p", { class: bad ? "notice bad" : "notice", role: bad && "alert" }, text);
 
-/**
- * A readable error message. Replaces the browser's own text for an unreachable server.
- * @param {unknown} failure
- */
-export function wordsOf(failure) {
-  if (failure instanceof TypeError) return t("error.noAnswer");
-  return failure instanceof Error ? failure.message : String(failure);
-}
+/** @param {unknown} failure */
+export const wordsOf = (failure) => (failure instanceof Error ? failure.message : String(failure));
 
 /**
  * Shows an error on the page.
@@ -179,19 +173,24 @@ function showFailure(failure) {
 }
 
 /**
+ * Ignores clicks until `act` has ended. To change something, `act` opens a dialog.
  * @param {string} text
  * @param {() => unknown} act
  * @param {{key?: string, quiet?: boolean, disabled?: boolean}} [options] `key` finds the button
  *   again after the page is rendered again
  */
 export function button(text, act, { key = text, quiet = true, disabled = false } = {}) {
+  let isActing = false;
   const click = async () => {
+    if (isActing) return;
+    isActing = true;
     document.querySelector(".failure")?.remove();
     try {
       await act();
     } catch (failure) {
       showFailure(failure);
     }
+    isActing = false;
   };
   return h(
     "button",

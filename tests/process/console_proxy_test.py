@@ -5,10 +5,10 @@ from console_case import ConsoleCase, label
 from ctl_proxy_test import PAGES, Proxy
 
 CHANGES = """return import("./api.js").then(api => Promise.all([
-  api.configurations.remove({namespace: "public", group: "g", dataId: "a"}),
-  api.keys.put("a", "b", {idempotencyKey: ""}),
-  api.cluster.command("none", "text"),
-  api.actors.call({app: "a", type: "T", key: "k"}, "h", "{}", ""),
+  api.configurations.remove({namespace: "public", group: "g", dataId: "a"}, "0"),
+  api.keys.put("a", "b", {}, {key: "k"}),
+  api.cluster.command("none", "text", {kept: {opened: {session: "1"}}}),
+  api.actors.call({app: "a", type: "T", key: "k"}, "h", "{}", {key: "k"}),
 ].map(sent => sent.then(() => "done", e => e instanceof api.Rejection ? e.status : e.message))))"""
 
 
@@ -22,8 +22,9 @@ class ConsoleProxyTest(ConsoleCase):
         self.browser.wait_text("main", "nacos_config")
         self.browser.open(f"http://{proxy.address}/console/api.js")  # This page does not poll.
         self.assertEqual(self.browser.run(CHANGES), ["done", "done", 404, 404])
+        unknown = f"{label('error.noAnswer')} {label('error.unknown')}"
         for page in PAGES:
             with self.subTest(page):
                 proxy.page, proxy.writes = page, 0
-                self.assertEqual(self.browser.run(CHANGES), [label("error.noAnswer")] * 4)
+                self.assertEqual(self.browser.run(CHANGES), [unknown] * 4)
                 self.assertEqual(proxy.writes, 4)

@@ -2,8 +2,9 @@
 import { actors } from "../api.js";
 import { field } from "../dialog.js";
 import { t } from "../language.js";
-import { h, notice, wordsOf } from "../page.js";
+import { h } from "../page.js";
 import { structEditor } from "../schema_form.js";
+import { onSubmit } from "../submit.js";
 import { valueLines } from "./values.js";
 
 /**
@@ -32,37 +33,36 @@ export function callForm(actor, handlers, structs, refresh) {
       h("option", { value: name }, t(isQuery ? "actor.query" : "actor.command", { name })),
     ),
   );
-  /** @param {SubmitEvent} event */
-  const submit = async (event) => {
-    event.preventDefault();
-    if (send.disabled) return;
-    send.disabled = choice.disabled = true;
-    result.replaceChildren();
-    try {
-      const message = editors[choice.selectedIndex].read() ?? "{}";
-      const key = once.hidden ? "" : (once.querySelector("input")?.value ?? "");
-      const value = await actors.call(actor, choice.value, message, key);
-      const { times } = handlers[choice.selectedIndex];
-      result.append(
-        h("p", { class: "dim" }, t("call.answer")),
-        h("pre", { class: "content", tabindex: "0" }, valueLines(value, times.result)),
-      );
-    } catch (failure) {
-      result.append(notice(wordsOf(failure), true));
-    }
-    send.disabled = choice.disabled = false;
-    refresh();
+  /**
+   * @param {FormData} _
+   * @param {import("../api.js").Submission} submission
+   */
+  const act = (_, submission) => {
+    const message = editors[choice.selectedIndex].read() ?? "{}";
+    const key = once.querySelector("input")?.value || submission.key;
+    return once.hidden
+      ? actors.query(actor, choice.value, message)
+      : actors.call(actor, choice.value, message, { ...submission, key });
   };
   // A query is the harmless choice to start with.
   choice.value = (handlers.find(({ isQuery }) => isQuery) ?? handlers[0]).name;
   choose();
-  return h(
+  const form = h(
     "form",
-    { class: "card call", onsubmit: submit },
+    { class: "card call" },
     h("div", { class: "bar" }, h("label", {}, t("actor.message"), choice)),
     regions,
     once,
     send,
     result,
   );
+  onSubmit(form, result, act, (value) => {
+    refresh();
+    const { times } = handlers[choice.selectedIndex];
+    result.append(
+      h("p", { class: "dim" }, t("call.answer")),
+      h("pre", { class: "content", tabindex: "0" }, valueLines(value, times.result)),
+    );
+  });
+  return form;
 }

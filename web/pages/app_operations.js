@@ -26,7 +26,7 @@ const pauseOf = ({ reason, since_ms: since }) => [
 /**
  * A button that asks before it acts.
  * @param {{text: string, title: string, why: string, danger?: boolean}} words
- * @param {() => Promise<unknown>} act
+ * @param {(submission: import("../api.js").Submission) => Promise<unknown>} act
  * @param {() => void} refresh
  */
 const confirmed = ({ text, title, why, danger = true }, act, refresh) =>
@@ -37,9 +37,16 @@ const confirmed = ({ text, title, why, danger = true }, act, refresh) =>
  * @param {() => void} refresh
  */
 const resumeButton = (actor, refresh) =>
-  button(t("actor.resume"), () => actors.control(actor, "resume").then(refresh), {
-    key: `resume ${actor.type}/${actor.key}`,
-  });
+  confirmed(
+    {
+      text: t("actor.resume"),
+      title: t("app.resumeTitle", { name: `${actor.type}/${actor.key}` }),
+      why: t("app.resumeWhy"),
+      danger: false,
+    },
+    (submission) => actors.control(actor, "resume", submission),
+    refresh,
+  );
 
 /**
  * @param {Scope} app
@@ -76,7 +83,7 @@ export function cancelButton(actor, tenant, item, refresh) {
         title: t("timer.cancelTitle", { name }),
         why: t("timer.cancelWhy"),
       },
-      () => actors.cancelTimer(actor, name),
+      (submission) => actors.cancelTimer(actor, name, submission),
       refresh,
     );
   }
@@ -97,17 +104,17 @@ export function actorControls(actor, inspected, refresh) {
       why: t("actor.pauseWhy"),
       danger: false,
     },
-    () => actors.control(actor, "pause"),
+    (submission) => actors.control(actor, "pause", submission),
     refresh,
   );
   const purge = confirmed(
     { text: t("actor.purge"), title: t("actor.purgeTitle", name), why: t("actor.purgeWhy") },
-    () => actors.control(actor, "purge"),
+    (submission) => actors.control(actor, "purge", submission),
     refresh,
   );
   const erase = confirmed(
     { text: t("actor.delete"), title: t("actor.deleteTitle", name), why: t("actor.deleteWhy") },
-    () => actors.control(actor, "delete"),
+    (submission) => actors.control(actor, "delete", submission),
     refresh,
   );
   /** @param {string} member */
@@ -173,7 +180,16 @@ export const pausedSection = (app, paused, refresh) => [
     paused.some(({ pause }) => !["operator", "exception"].includes(pause.reason)) &&
     notice([
       `${t("paused.advice")} `,
-      button(t("paused.retry"), () => apps.resume(app).then(refresh)),
+      confirmed(
+        {
+          text: t("paused.retry"),
+          title: t("paused.retry"),
+          why: t("paused.retryWhy"),
+          danger: false,
+        },
+        () => apps.resume(app),
+        refresh,
+      ),
     ]),
   table(
     t("paused"),
@@ -218,17 +234,16 @@ export const effectsTable = (app, effects, refresh) =>
   );
 
 /**
+ * Asks for a filter, and counts the dead letters that match it.
  * @param {Scope} app
- * @param {"retry" | "drop"} how
+ * @param {string} title
  */
-async function resolveSeveral(app, how) {
-  const isDrop = how === "drop";
-  const done = await ask({
-    title: t(isDrop ? "letters.dropTitle" : "letters.retryTitle"),
-    action: t(isDrop ? "letter.drop" : "letter.retry"),
-    danger: isDrop,
+const selectLetters = (app, title) =>
+  ask({
+    title,
+    action: t("letters.count"),
+    done: "",
     body: [
-      h("p", {}, t(isDrop ? "letters.dropWhy" : "letters.retryWhy")),
       h("div", { class: "bar" }, field(t("actor.type"), "type"), field(t("actor.key"), "key")),
       h(
         "div",
@@ -243,16 +258,50 @@ async function resolveSeveral(app, how) {
         t("letters.all"),
       ),
     ],
-    act: (form) => {
+    act: async (form) => {
       const given = [...form].map(([name, value]) => [name, String(value)]).filter(([, v]) => v);
       if (given.length === 0 || (form.has("all") && given.length > 1)) {
         throw new Error(t("letters.choose"));
       }
-      return apps.resolveAll(app, how, Object.fromEntries(given));
+      const selection = Object.fromEntries(given);
+      const counted = await apps.countLetters(app, selection);
+      if (counted.count === 0) throw new Error(t("letters.noMatch"));
+      return { ...counted, selection };
     },
   });
+
+/**
+ * Reaches only the letters that were counted, so a repeat leaves out those that have failed again.
+ * @param {Scope} app
+ * @param {"retry" | "drop"} how
+ */
+async function resolveSeveral(app, how) {
+  const isDrop = how === "drop";
+  const title = t(isDrop ? "letters.dropTitle" : "letters.retryTitle");
+  const found = await selectLetters(app, title);
+  if (typeof found !== "object") return;
+  const { selection, until, count, can_retry: retried } = found;
+  const counts = { count: number(count), retried: number(retried) };
+  const done = await ask({
+    title,
+    action: t(isDrop ? "letter.drop" : "letter.retry"),
+    danger: isDrop,
+    done: "",
+    body: [
+      h("p", {}, h("b", {}, t(isDrop ? "letters.matching" : "letters.retriable", counts))),
+      h("p", {}, t(isDrop ? "letters.dropWhy" : "letters.retryWhy")),
+    ],
+    act: async (_, { isRepeat }) => ({
+      ...(await apps.resolveAll(app, how, { ...selection, until })),
+      isRepeat,
+    }),
+  });
   if (typeof done !== "object") return;
-  const summary = notice(t(isDrop ? "letters.dropped" : "letters.retried", done));
+  const { isRepeat, ...resolved } = done;
+  const summary = notice([
+    t(isDrop ? "letters.dropped" : "letters.retried", resolved),
+    isRepeat && ` ${t("submit.uncounted")}`,
+  ]);
   summary.id = "resolved";
   summary.setAttribute("role", "status");
   document.getElementById(summary.id)?.remove();

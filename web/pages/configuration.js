@@ -35,7 +35,8 @@ async function showVersion(c, row, now, mayWrite) {
       h("p", { class: "dim" }, t("version.compared", { when })),
       showDifference(old.content ?? "", now ? now.content : ""),
     ],
-    act: () => (mayWrite ? restore(c, old, now).then(() => true) : true),
+    done: mayWrite ? undefined : "",
+    act: (_, submission) => (mayWrite ? restore(c, old, now, submission) : undefined),
   });
 }
 
@@ -89,7 +90,7 @@ function content(c, now, mayWrite, refresh) {
             t("config.removeTitle", { dataId: c.dataId }),
             t("config.removeWhy"),
             t("remove"),
-            () => configurations.remove(c),
+            () => configurations.remove(c, now.md5),
             true,
           ).then(refresh),
         ),

@@ -3,7 +3,7 @@
 import { linkTo } from "../address.js";
 import { configurations, Rejection } from "../api.js";
 import { showDifference } from "../comparison.js";
-import { ask, field, watched } from "../dialog.js";
+import { announce, ask, doneText, field, watched } from "../dialog.js";
 import { draftOf, dropDraft, keepDraft } from "../drafts.js";
 import { t } from "../language.js";
 import { withLineEndsOf, withoutMark } from "../line_ends.js";
@@ -46,6 +46,19 @@ const textOf = (now) => ({
  * @param {Record<string, string>} after
  */
 const changedDetails = (before, after) => DETAILS.filter((name) => before[name] !== after[name]);
+
+/**
+ * The fields with which a draft continues. The details that its user has not edited are the current
+ * ones, so that publishing does not revert another user's change.
+ * @param {Record<string, string>} draft
+ * @param {Text} text
+ */
+const resumed = (draft, text) => ({
+  ...draft,
+  ...Object.fromEntries(
+    DETAILS.filter((name) => !draft.edited?.includes(name)).map((name) => [name, text[name]]),
+  ),
+});
 
 /**
  * @param {Record<string, string>} text
@@ -124,6 +137,7 @@ function showBoth(c, theirs, mine) {
         side(t("race.mine"), mine),
       ),
     ],
+    done: "",
     act: () => true,
   });
 }
@@ -138,30 +152,28 @@ function showBoth(c, theirs, mine) {
 function publishDialog(c, before, edited, text) {
   const content = withLineEndsOf(before.content, edited.content);
   const changed = changedDetails(text, edited);
-  // Form fields cannot hold every possible description, so unchanged fields are not sent and keep
-  // their values.
+  // Unchanged fields are not sent, and keep their values: another user may have changed them, and
+  // form fields cannot hold every possible description.
   const details = Object.fromEntries(changed.map((name) => [name, edited[name]]));
+  const title = t("publish.title", { dataId: c.dataId });
   return ask({
-    title: t("publish.title", { dataId: c.dataId }),
+    title,
+    done: "",
     action: t("publish"),
     cancel: t("publish.back"),
     body: [
       showDifference(before.content, content),
       changed.map((name) => h("p", { class: "dim" }, `${name}: ${text[name]} → ${edited[name]}`)),
     ],
-    act: async () => {
+    act: async (_, submission) => {
+      const sent = { ...details, encryptedDataKey: before.encryptedDataKey };
       try {
-        await configurations.publish(
-          c,
-          content,
-          { ...details, type: edited.type, encryptedDataKey: before.encryptedDataKey },
-          before.md5,
-        );
+        await configurations.publish(c, content, sent, before.md5, submission);
       } catch (error) {
-        if (!(error instanceof Rejection) || !error.raced) throw error;
-        // The response to an earlier attempt may have been lost.
-        if ((await configurations.get(c))?.content !== content) return "raced";
+        if (error instanceof Rejection && error.raced) return "raced";
+        throw error;
       }
+      announce(doneText(title));
       return true;
     },
   });
@@ -186,15 +198,19 @@ export async function editConfiguration(c, now) {
     /** @param {FormData} form */
     const keep = (form) => {
       const fields = fieldsOf(form);
-      const isNew = fields.content !== text.content || changedDetails(text, fields).length > 0;
-      if (isNew) keepDraft(key, { ...fields, md5: base.md5 });
+      const edited = changedDetails(text, fields).join();
+      const isNew = fields.content !== text.content || edited;
+      if (isNew) keepDraft(key, { ...fields, edited, md5: base.md5 });
       else dropDraft(key);
     };
+    // A removed configuration has no current details.
+    const shown = draft && base.md5 ? resumed(draft, text) : (draft ?? text);
     const edited = await ask({
       title: t("edit.title", { dataId: c.dataId }),
       action: t("compare"),
       cancel: t("later"),
-      body: watched(textFields(draftOf(key) ?? text, true), keep),
+      done: "",
+      body: watched(textFields(shown, true), keep),
       closing: keep,
       act: fieldsOf,
     });
@@ -256,16 +272,15 @@ export async function createConfiguration(namespace) {
       ],
       keep,
     ),
-    act: async (form) => {
+    act: async (form, submission) => {
       const fields = fieldsOf(form);
       const c = { namespace, dataId: fields.dataId, group: fields.group };
-      if (await configurations.get(c)) throw new Error(t("config.exists"));
-      await configurations.publish(
-        c,
-        fields.content,
-        Object.fromEntries(DETAILS.map((detail) => [detail, fields[detail]])),
-        "",
-      );
+      const details = Object.fromEntries(DETAILS.map((detail) => [detail, fields[detail]]));
+      try {
+        await configurations.publish(c, fields.content, details, "", submission);
+      } catch (error) {
+        throw error instanceof Rejection && error.raced ? new Error(t("config.exists")) : error;
+      }
       return c;
     },
   });
@@ -280,8 +295,9 @@ export async function createConfiguration(namespace) {
  * @param {Configuration} c
  * @param {any} old
  * @param {any} now null when it was removed
+ * @param {import("../api.js").Submission} submission
  */
-export function restore(c, old, now) {
+export function restore(c, old, now, submission) {
   const data = JSON.parse(old.extInfo || "{}");
   const details = {
     type: data.type,
@@ -293,5 +309,5 @@ export function restore(c, old, now) {
     appName: old.appName || undefined,
     encryptedDataKey: old.encryptedDataKey,
   };
-  return configurations.publish(c, old.content, details, now ? now.md5 : "");
+  return configurations.publish(c, old.content, details, now ? now.md5 : "", submission);
 }

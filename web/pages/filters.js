@@ -1,5 +1,6 @@
 // Search fields and pagination for a list, stored in the URL. Independent of what is listed.
 import { keepInAddress, linkTo, readAddress } from "../address.js";
+import { Rejection } from "../api.js";
 import { t } from "../language.js";
 import { h } from "../page.js";
 
@@ -17,7 +18,21 @@ export function filtersOf({ query, refresh }) {
     keepInAddress({ [name]: value, page: "", from: "" });
     refresh();
   };
+  /** @type {Map<HTMLInputElement, string>} the fields for numbers and times, with their labels */
+  const typed = new Map();
+  /**
+   * Such a field has an empty value if its text, or its parameter in the URL, is incomplete.
+   * @param {HTMLInputElement} field
+   */
+  const isIncomplete = (field) =>
+    field.validity.badInput || (field.value === "" && Boolean(query.get(field.name)));
   return {
+    /** Throws if a field is incomplete, because ignoring it would select more than was meant. */
+    requireComplete() {
+      for (const field of typed.keys()) field.ariaInvalid = isIncomplete(field) ? "true" : null;
+      const [, label] = [...typed].find(([field]) => isIncomplete(field)) ?? [];
+      if (label) throw new Rejection(400, t("filter.incomplete", { field: label }));
+    },
     get page() {
       return page;
     },
@@ -48,19 +63,16 @@ export function filtersOf({ query, refresh }) {
      * @param {string} name
      * @param {"number" | "datetime-local"} type
      */
-    input: (label, name, type) =>
-      h(
-        "label",
-        {},
-        label,
-        h("input", {
-          type,
-          name,
-          value: query.get(name) ?? "",
-          oninput: (/** @type {Event & {target: HTMLInputElement}} */ event) =>
-            change(name, event.target.value),
-        }),
-      ),
+    input(label, name, type) {
+      const update = () => change(name, field.value);
+      // A browser sends no input event while the value stays empty.
+      const onkeyup = (/** @type {KeyboardEvent} */ { key }) =>
+        field.value === "" && key !== "Tab" && update();
+      const value = query.get(name) ?? "";
+      const field = h("input", { type, name, value, oninput: update, onkeyup });
+      typed.set(field, label);
+      return h("label", {}, label, field);
+    },
     /**
      * @param {string} label
      * @param {string} name

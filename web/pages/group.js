@@ -2,7 +2,7 @@
 // changes of leader.
 import { linkTo } from "../address.js";
 import { cluster, Rejection } from "../api.js";
-import { confirm } from "../dialog.js";
+import { ask } from "../dialog.js";
 import { graphCards } from "../graph.js";
 import { t } from "../language.js";
 import { knownKinds, loadOverview } from "../overview.js";
@@ -39,9 +39,13 @@ const transferButton = (name, id, refresh) =>
   button(
     t("transfer"),
     () =>
-      confirm(t("transfer.title", { group: name, id }), t("transfer.why"), t("transfer.do"), () =>
-        cluster.transfer(name, id),
-      ).then(refresh),
+      ask({
+        title: t("transfer.title", { group: name, id }),
+        body: h("p", {}, t("transfer.why")),
+        action: t("transfer.do"),
+        done: t("transfer.begun", { id }),
+        act: () => cluster.transfer(name, id),
+      }).then(refresh),
     { key: `transfer ${id}` },
   );
 

@@ -1,7 +1,8 @@
 // For a group whose processor accepts text: its state, and a field for commands and queries.
 import { cluster } from "../api.js";
 import { t } from "../language.js";
-import { button, h, wordsOf } from "../page.js";
+import { h, wordsOf } from "../page.js";
+import { onSubmit } from "../submit.js";
 
 /**
  * Stays hidden for any other group. It is created once, so typed text survives a refresh.
@@ -39,34 +40,41 @@ export function callsOf(name) {
   };
   /**
    * @param {string} label
-   * @param {(group: string, text: string) => Promise<string>} send
+   * @param {string} value
    */
-  const sender = (label, send) => {
-    const go = button(label, async () => {
+  const sender = (label, value) =>
+    h("button", { type: "submit", class: "quiet", name: "as", value }, label);
+  // Enter presses the first button, and a query is the harmless one.
+  const fields = h(
+    "form",
+    { class: "bar" },
+    h("label", {}, t("call.text"), text),
+    sender(t("call.query"), "query"),
+    sender(t("call.command"), "command"),
+  );
+  const outcome = h("div");
+  onSubmit(
+    fields,
+    outcome,
+    (data, submission) => {
       answer.textContent = "";
-      go.disabled = true;
-      try {
-        answer.textContent = (await send(name, text.value)) || t("call.empty");
-      } finally {
-        go.disabled = false;
-        text.focus();
-      }
-      await refresh();
-    });
-    return go;
-  };
+      return data.get("as") === "command"
+        ? cluster.command(name, text.value, submission)
+        : cluster.query(name, text.value);
+    },
+    (response) => {
+      answer.textContent = response || t("call.empty");
+      text.focus();
+      refresh();
+    },
+  );
   const element = h(
     "section",
     { class: "calls", hidden: true },
     state,
     help,
-    h(
-      "div",
-      { class: "bar" },
-      h("label", {}, t("call.text"), text),
-      sender(t("call.query"), cluster.query),
-      sender(t("call.command"), cluster.command),
-    ),
+    fields,
+    outcome,
     answer,
   );
   const hide = () => {

@@ -32,3 +32,12 @@ export const ttlMsOf = (seconds) => (seconds ? Math.round(Number(seconds) * 1000
 
 export const idempotencyField = () =>
   field(t("idempotency"), "idempotency", { placeholder: t("idempotency.hint"), size: 26 });
+
+/**
+ * @param {FormData} form with an idempotencyField()
+ * @param {import("../api.js").Submission} submission
+ */
+export const withTypedKey = (form, submission) => ({
+  ...submission,
+  key: String(form.get("idempotency")) || submission.key,
+});

@@ -4,7 +4,14 @@ import { ask, field } from "../dialog.js";
 import { base64Of } from "../key_text.js";
 import { t } from "../language.js";
 import { button, date, h, number, table, tag } from "../page.js";
-import { idempotencyField, keyCell, ttlField, ttlMsOf, valueCell } from "./key_parts.js";
+import {
+  idempotencyField,
+  keyCell,
+  ttlField,
+  ttlMsOf,
+  valueCell,
+  withTypedKey,
+} from "./key_parts.js";
 
 /**
  * @typedef {object} Kind a condition or an operation
@@ -144,9 +151,10 @@ export function transactionDialog(region) {
       [conditions, success, failure].map((list) => list.element),
       h("div", { class: "bar" }, idempotencyField()),
     ],
-    act: async (form) => {
+    done: "",
+    act: async (form, submission) => {
       const sent = { if: conditions.read(), then: success.read(), else: failure.read() };
-      const reply = await keys.transact(sent, String(form.get("idempotency")));
+      const reply = await keys.transact(sent, withTypedKey(form, submission));
       region.replaceChildren(...resultOf(reply.succeeded ? sent.then : sent.else, reply));
     },
   });

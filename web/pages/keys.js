@@ -1,6 +1,6 @@
 // The key-value store, key by key.
 import { linkTo } from "../address.js";
-import { keys, Rejection } from "../api.js";
+import { keys, nodeTime, Rejection } from "../api.js";
 import { ask, confirm, field, watched } from "../dialog.js";
 import { draftOf, dropDraft, keepDraft } from "../drafts.js";
 import { bytesOf, nameOf, textOf } from "../key_text.js";
@@ -10,7 +10,14 @@ import { button, bytes, date, h, number, table } from "../page.js";
 import { session } from "../session.js";
 import { filtersOf } from "./filters.js";
 import { firstKey } from "./first_steps.js";
-import { idempotencyField, keyCell, ttlField, ttlMsOf, valueCell } from "./key_parts.js";
+import {
+  idempotencyField,
+  keyCell,
+  ttlField,
+  ttlMsOf,
+  valueCell,
+  withTypedKey,
+} from "./key_parts.js";
 import { transactionDialog } from "./key_transaction.js";
 import { keyWatch } from "./key_watch.js";
 
@@ -25,24 +32,43 @@ const PAGE_SIZE = 100;
 const draftKey = (item) => `${session.who?.user ?? ""}/key/${item?.key ?? ""}`;
 
 /**
- * A write without a TTL removes it, so an edit starts with the time that is left.
+ * Every write replaces the TTL, so one that keeps the deadline sends the time that is left.
  * @param {Item | null} item
  */
-const secondsLeft = (item) =>
-  item?.expires_ms ? String(Math.max(1, Math.ceil((item.expires_ms - Date.now()) / 1000))) : "";
+const msLeft = (item) => item?.expires_ms && Math.max(1, item.expires_ms - nodeTime());
+
+/** @param {Item | null} item */
+const secondsLeft = (item) => String(Math.ceil((msLeft(item) ?? 0) / 1000) || "");
 
 /** @param {Item | null} item null: a new one */
 function keyDialog(item) {
   const text = (item && textOf(bytesOf(item.value))) ?? "";
   const shown = withoutMark(text).replace(/\r\n?/g, "\n");
   const draft = draftOf(draftKey(item));
+  /** The version that the next attempt replaces. */
+  let seen = item;
+  /** While the field has this text, the deadline of that version stays. */
+  let keptTtl = secondsLeft(item);
+  const name = !item && field(t("key"), "key", { required: true, value: draft?.key ?? "" });
+  const value = h("textarea", {
+    name: "value",
+    "aria-label": t("value"),
+    spellcheck: "false",
+    value: draft?.value ?? shown,
+    cols: 80,
+  });
+  const ttlLabel = ttlField(draft?.ttl ?? keptTtl);
+  const ttl = /** @type {HTMLInputElement} */ (ttlLabel.lastChild);
+
   /** @param {FormData} form */
   const keep = (form) => {
     const fields = {
       key: String(form.get("key") ?? ""),
-      value: String(form.get("value")).replace(/\r\n/g, "\n"),
+      value: value.value,
+      ...(ttl.value !== keptTtl && { ttl: ttl.value }),
     };
-    if (fields.key || fields.value !== shown) keepDraft(draftKey(item), fields);
+    const isEdited = fields.key || fields.value !== shown || "ttl" in fields;
+    if (isEdited) keepDraft(draftKey(item), fields);
     else dropDraft(draftKey(item));
   };
   const theirs = h("section", {});
@@ -50,45 +76,57 @@ function keyDialog(item) {
   const showTheirs = (current) =>
     theirs.replaceChildren(h("h3", {}, t("race.theirs")), h("pre", { class: "content" }, current));
   if (draft && item) showTheirs(text);
-  let seen = item;
+  const discard = () => {
+    dropDraft(draftKey(item));
+    if (name) /** @type {HTMLInputElement} */ (name.lastChild).value = "";
+    value.value = shown;
+    ttl.value = keptTtl;
+    restored.remove();
+    if (seen === item) theirs.replaceChildren();
+    value.focus();
+  };
+  const restored = h("p", { class: "dim small" }, `${t("draft.again")} `);
+  restored.append(button(t("draft.drop"), discard));
+
+  /** @param {string} key */
+  const adoptCurrent = async (key) => {
+    seen = await keys.get(key);
+    showTheirs(seen ? (textOf(bytesOf(seen.value)) ?? t("key.binary")) : t("race.removed"));
+    if (!seen) return;
+    const isKept = ttl.value === keptTtl;
+    keptTtl = secondsLeft(seen);
+    if (isKept) ttl.value = keptTtl;
+  };
   return ask({
     title: item ? nameOf(item.key) : t("key.new"),
     action: t("save"),
     cancel: t("later"),
+    done: t("key.saved"),
     closing: keep,
     body: watched(
       [
-        draft && h("p", { class: "dim" }, t("draft.again")),
+        draft && restored,
         theirs,
-        !item && h("p", {}, field(t("key"), "key", { required: true, value: draft?.key ?? "" })),
-        h("textarea", {
-          name: "value",
-          "aria-label": t("value"),
-          spellcheck: "false",
-          value: draft?.value ?? shown,
-          cols: 80,
-        }),
-        h("div", { class: "bar" }, ttlField(secondsLeft(item)), idempotencyField()),
+        name && h("p", {}, name),
+        value,
+        h("div", { class: "bar" }, ttlLabel, idempotencyField()),
       ],
       keep,
     ),
-    act: async (form) => {
+    act: async (form, submission) => {
+      const ttlMs = seen && ttl.value === keptTtl ? msLeft(seen) : ttlMsOf(ttl.value);
+      submission.kept.how ??= { version: seen?.version, ttlMs };
       try {
         await keys.put(
           item?.key ?? encodeURIComponent(String(form.get("key"))),
           withLineEndsOf(text, String(form.get("value"))),
-          {
-            version: seen?.version,
-            ttlMs: ttlMsOf(String(form.get("ttl"))),
-            idempotencyKey: String(form.get("idempotency")),
-          },
+          submission.kept.how,
+          withTypedKey(form, submission),
         );
       } catch (error) {
-        if (!item || !(error instanceof Rejection) || error.status !== 412) throw error;
-        // The next attempt replaces the version shown now.
-        seen = await keys.get(item.key);
-        showTheirs(seen ? (textOf(bytesOf(seen.value)) ?? t("key.binary")) : t("race.removed"));
-        throw new Error(t("race.why"));
+        if (!(error instanceof Rejection) || error.status !== 412) throw error;
+        if (item) await adoptCurrent(item.key);
+        throw new Error(t(item ? "race.why" : "key.changed"));
       }
     },
   }).then((done) => done && dropDraft(draftKey(item)));

@@ -21,9 +21,9 @@ async function create(kind) {
       h("p", {}, field(t("key"), "key", { required: true, pattern: "[\\w.\\-]{1,128}" })),
       h("p", { class: "dim" }, t("kind.keyHint", { kind })),
     ],
-    act: async (form) => {
+    act: async (form, submission) => {
       const wanted = `${kind}:${form.get("key")}`;
-      await kinds.create(wanted);
+      await kinds.create(wanted, submission);
       return wanted;
     },
   });

@@ -42,11 +42,11 @@ const namespaceDialog = (old) =>
         }),
       ),
     ],
-    act: (form) => {
+    act: (form, submission) => {
       const [name, description] = [String(form.get("name")), String(form.get("description"))];
       return old
         ? namespaces.rename(old.id, name, description)
-        : namespaces.create(String(form.get("id")), name, description);
+        : namespaces.create(String(form.get("id")), name, description, submission);
     },
   });
 

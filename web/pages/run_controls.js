@@ -29,26 +29,22 @@ function askForSignal(run, { signals, structs }, awaited) {
   );
   choose();
 
-  // Sending the same signal again, after a lost response, must not queue it twice.
-  let sent = { text: "", key: "" };
-  const act = () => {
-    const message = editors[choice.selectedIndex].read() ?? "{}";
-    const text = choice.value + message;
-    if (text !== sent.text) sent = { text, key: crypto.getRandomValues(new Uint32Array(4)).join() };
-    return actors.call(run, choice.value, message, sent.key);
-  };
   return ask({
     title: t("run.signalTitle", { key: run.key }),
     body: [h("div", { class: "bar" }, h("label", {}, t("run.signalName"), choice)), regions],
     action: t("actor.send"),
-    act,
+    act: (_, submission) =>
+      actors.call(run, choice.value, editors[choice.selectedIndex].read() ?? "{}", submission),
   });
 }
 
 /** @param {Actor} run */
 const askToResume = (run) =>
-  confirm(t("run.resumeTitle", { key: run.key }), t("run.resumeWhy"), t("actor.resume"), () =>
-    actors.call(run, "resume", "{}", ""),
+  confirm(
+    t("run.resumeTitle", { key: run.key }),
+    t("run.resumeWhy"),
+    t("actor.resume"),
+    (submission) => actors.call(run, "resume", "{}", submission),
   );
 
 /** @param {Actor} run */
@@ -59,7 +55,7 @@ const askToCancel = (run) =>
     action: t("run.cancel"),
     cancel: t("close"),
     danger: true,
-    act: () => actors.call(run, "cancel", "{}", ""),
+    act: (_, submission) => actors.call(run, "cancel", "{}", submission),
   });
 
 /**

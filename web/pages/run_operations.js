@@ -1,5 +1,5 @@
 // The dialogs with which an administrator acts on one run, or on all runs that match a filter.
-import { runs } from "../api.js";
+import { Failure, runs } from "../api.js";
 import { ask } from "../dialog.js";
 import { t } from "../language.js";
 import { button, date, h, long, notice, number } from "../page.js";
@@ -47,7 +47,7 @@ export function operationButton({ app, type, key }, how, refresh) {
       ...dialogOf(how),
       title: t("run.operationTitle", { operation: t(label), key }),
       body: h("p", {}, t(why)),
-      act: () => runs.operate(app, how, { type, key }),
+      act: (_, submission) => runs.operate(app, how, { type, key }, submission),
     });
   return button(t(label), () => open().then(refresh));
 }
@@ -82,67 +82,114 @@ function describeFilter(type, filter) {
 }
 
 /**
- * Goes through the pages of matching runs until the last one, or until the dialog is closed.
+ * @param {string} app
+ * @param {string} type
+ * @param {RunFilter} filter
+ */
+async function countAll(app, type, filter) {
+  let page = await runs.count(app, type, filter);
+  let { count } = page;
+  while (page.hasMore) {
+    page = await runs.count(app, type, { ...filter, from: page.next });
+    count += page.count;
+  }
+  return count;
+}
+
+/**
+ * Shows how many runs match, and then goes through their pages until the last one, or until the
+ * user stops it.
  * @param {string} app
  * @param {string} type
  * @param {RunOperation} how
  * @param {RunFilter} filter
  * @param {(outcome: import("../page.js").Child) => void} report gets the totals after each page
  */
-function askForAll(app, type, how, filter, report) {
-  const progress = h("p", { role: "status" });
+async function askForAll(app, type, how, filter, report) {
+  let matching = await countAll(app, type, filter);
+  const shownCount = h("b", {}, t("runs.matching", { count: number(matching) }));
+  const progress = h("span", { role: "status" });
   const selection = Object.keys(filter).length > 0 ? filter : { all: "true" };
+  const wanted = dialogOf(how);
   /** @type {Map<string, {count: number, key: string}>} by reason */
   const failures = new Map();
   let count = 0;
   /** @type {string?} */
   let from = null;
-  let isClosed = false;
+  let isStopped = false;
+  const stop = button(t("runs.stop"), () => (isStopped = true));
+  stop.dataset.stays = "";
+  stop.hidden = true;
 
-  const act = async () => {
+  /** Runs may have started while the dialog was open. */
+  const checkCount = async () => {
+    const shown = matching;
+    matching = await countAll(app, type, filter);
+    shownCount.textContent = t("runs.matching", { count: number(matching) });
+    if (matching > shown) throw new Error(t("runs.moreMatch"));
+  };
+  /**
+   * @param {FormData} _
+   * @param {import("../api.js").Submission} submission
+   */
+  const act = async (_, submission) => {
+    if (wanted.danger && !from && !submission.isRepeat) await checkCount();
     do {
-      const page = await runs.operate(app, how, { type, ...selection, from });
+      const page = await runs.operate(app, how, { type, ...selection, from }, submission);
+      // A repeat counts the runs of an interrupted page again.
+      if (page.interrupted) throw new Failure(t("runs.interrupted")).withUnknownOutcome();
       count += page.count;
       for (const { message, count: more, key } of page.failures) {
         const known = failures.get(message) ?? { count: 0, key };
         failures.set(message, { ...known, count: known.count + more });
       }
+      from = page.next;
+      stop.hidden = !from;
       progress.textContent = t("runs.changed", { count: number(count) });
       report([
-        notice(progress.textContent),
+        notice([
+          progress.textContent,
+          submission.isRepeat && ` ${t("submit.uncounted")}`,
+          from && ` ${t("runs.remain")}`,
+        ]),
         [...failures].map(([reason, failed]) =>
           notice(t("runs.unchanged", { ...failed, count: number(failed.count), reason }), true),
         ),
       ]);
-      if (page.interrupted) throw new Error(t("runs.interrupted"));
-      from = page.next;
-    } while (from && !isClosed);
+    } while (from && !isStopped);
   };
   const [label, why] = OPERATIONS[how];
   return ask({
-    ...dialogOf(how),
+    ...wanted,
     title: t("runs.operationTitle", { operation: t(label) }),
-    body: [describeFilter(type, filter), h("p", {}, t(why)), progress],
+    done: "",
+    body: [
+      describeFilter(type, filter),
+      h("p", {}, shownCount),
+      h("p", {}, t(why)),
+      h("p", { class: "small" }, progress, " ", stop),
+    ],
     act,
-    closing: () => (isClosed = true),
   });
 }
 
 /**
  * @param {string} app
  * @param {string} type
- * @param {RunFilter} filter
+ * @param {() => RunFilter} filterOf reads the fields, which may be ahead of the list
  * @param {(outcome: import("../page.js").Child) => void} report
+ * @param {string | undefined} phase of the listed runs
  * @param {boolean} offersRetryNow it is last, so that no button moves when a pause begins or ends
  */
-export const bulkRunButtons = (app, type, filter, report, offersRetryNow) =>
-  h(
+export function bulkRunButtons(app, type, filterOf, report, phase, offersRetryNow) {
+  /** @param {RunOperation} how */
+  const buttonFor = (how) =>
+    button(t(OPERATIONS[how][0]), () => askForAll(app, type, how, filterOf(), report));
+  return h(
     "div",
     { class: "bar bulk" },
     h("span", { class: "dim" }, t("runs.allMatching")),
-    fitting(["resume", "retry", "cancel", "terminate", "delete"], filter.phase).map((how) =>
-      button(t(OPERATIONS[how][0]), () => askForAll(app, type, how, filter, report)),
-    ),
-    offersRetryNow &&
-      button(t("run.retryNow"), () => askForAll(app, type, "retry-now", filter, report)),
+    fitting(["resume", "retry", "cancel", "terminate", "delete"], phase).map(buttonFor),
+    offersRetryNow && buttonFor("retry-now"),
   );
+}

@@ -252,6 +252,7 @@ export function runsPage([app = "", type = ""], context) {
 
   /** @returns {import("../api.js").RunFilter} */
   const currentFilter = () => {
+    filters.requireComplete();
     /** @param {string} name of a field with a local time */
     const time = (name) => filters.value(name) && String(Date.parse(filters.value(name)));
     const all = {
@@ -310,7 +311,7 @@ export function runsPage([app = "", type = ""], context) {
     ),
     session.isAdministrator &&
       (found.length > 0 || next !== null) &&
-      bulkRunButtons(app, type, filter, report, offersRetryNow),
+      bulkRunButtons(app, type, currentFilter, report, filter.phase, offersRetryNow),
     table(
       t("runs"),
       [

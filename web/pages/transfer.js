@@ -13,6 +13,7 @@ const exportDialog = (namespace) =>
   ask({
     title: t("export.title", { namespace }),
     action: t("export"),
+    done: "",
     body: [
       h("p", {}, t("export.why")),
       h(
@@ -42,6 +43,7 @@ const importDialog = (namespace) =>
   ask({
     title: t("import.title", { namespace }),
     action: t("import"),
+    done: "",
     body: [
       h("p", {}, field(t("import.file"), "file", { type: "file", accept: ".zip", required: true })),
       h(
@@ -61,13 +63,14 @@ const importDialog = (namespace) =>
         ),
       ),
     ],
-    act: async (form) => {
+    act: async (form, { isRepeat }) => {
       const done = await configurations.import(namespace, form, String(form.get("policy")));
       const refused = (done.failData ?? []).map(
         (one) => `${one.group}/${one.dataId}: ${one.reason}`,
       );
       const counts = { published: done.succCount ?? 0, skipped: done.skipCount ?? 0 };
-      return [t("import.done", counts), ...refused].join("; ");
+      const summary = [t("import.done", counts), ...refused].join("; ");
+      return isRepeat ? `${summary} ${t("submit.uncounted")}` : summary;
     },
   });
 
