@@ -69,13 +69,13 @@ class AccountsTest(unittest.TestCase):
         self.assertEqual(made.body, b"true")
         self.cluster.kill_all()
         self.cluster.start()
-        token = self.token_everywhere("ann", "better")[0]
+        ann = self.token_everywhere("ann", "better")[0]
         for node in self.cluster.nodes:
             def ids(node=node):
                 answer = ask(node, "GET", "/nacos/v1/console/namespaces", accessToken=token)
                 return [n["namespace"] for n in answer.json()["data"]] == ["", "dev"]
             wait_until(ids, f"node {node.id} shows both namespaces")
-            self.assertEqual(ask(node, "GET", "/nacos/v1/auth/users", accessToken=token).status,
+            self.assertEqual(ask(node, "GET", "/nacos/v1/auth/users", accessToken=ann).status,
                              403)
 
     def test_nodes_find_each_other_and_notice_who_is_gone(self):
