@@ -100,6 +100,10 @@ class channel_check {
 
   static void note_stall(const stalled_receiver& stall, findings& out) {
     const auto& oldest = *stall.oldest;
+    auto ends = stall.senders;
+    if (!std::ranges::contains(ends, oldest.receiver)) {
+      ends.insert(ends.begin() + 1, oldest.receiver);
+    }
     note_groups(out, kind_named("channel_stalled"),
                 "group " + oldest.receiver + " takes no messages from " + first_few(stall.senders) +
                     " (" + std::to_string(oldest.queued) + " waiting; for " +
@@ -107,7 +111,7 @@ class channel_check {
                 remedy().ctl("the messages are kept, and arrive once the receiver works again; "
                              "to see its state: ",
                              {"group", "show", oldest.receiver}),
-                stall.senders);
+                std::move(ends));
   }
 
   void check_gaps(findings& out) const {

@@ -11,7 +11,6 @@
 namespace troupe::health {
 namespace {
 
-constexpr std::uint64_t entries_behind_max = 10'000;
 const placement_summary no_placement;
 
 /// The pairs of nodes of which some leader gets responses from the first and none from the second.

@@ -16,6 +16,9 @@ namespace troupe::health {
 
 using placement::lookup;
 
+/// A busy group's members are always somewhat behind. Beyond this, one lags.
+inline constexpr std::uint64_t entries_behind_max = 10'000;
+
 /// One member, as the leaders of its groups report it. The lists hold group names.
 struct member_report {
   std::string address;

@@ -61,18 +61,53 @@ void add_members(group_row& row, const cluster_picture& cluster, const placed_gr
                        [&](node_id id) { return !is_in_service(cluster, id, row); });
 }
 
+/// For a replica that has applied less than its leader has committed. That alone is usual in a busy
+/// group, because nodes report at different moments. So a lag counts only within one report.
+bool is_catching_up(const cluster_picture& cluster, const node_report& node, const group_row& row,
+                    const replica_report& leader) {
+  const auto* own = lookup(node.replicas, row.name);
+  if (own == nullptr || own->applied.is_none()) return true;
+  // A node names only the first few of a kind's groups that are not ready.
+  if (cluster.is_unready(node, row.name) || cluster.is_unready(node, row.app)) return true;
+  if (own->applied + entries_behind_max < own->commit) return true;
+  const auto* progress = lookup(leader.progress, node.id);
+  // A member that receives a snapshot has no match.
+  return progress != nullptr &&
+         (progress->match.is_none() || progress->match + entries_behind_max < leader.commit);
+}
+
+void add_leaders_view(group_row& row, const cluster_picture& cluster,
+                      const replica_report& leader) {
+  row.commit = leader.commit;
+  const auto* leading = cluster.find(leader.leader);
+  if (const auto* use = leading == nullptr ? nullptr : lookup(leading->quotas, row.name)) {
+    row.quota = *use;
+  }
+  for (const auto* members : {&row.voters, &row.learners, &row.arriving}) {
+    for (const auto id : *members) {
+      const auto* node = cluster.find(id);
+      if (node == nullptr || !is_in_service(cluster, id, row)) continue;
+      const auto* own = lookup(node->replicas, row.name);
+      const auto applied = own == nullptr ? raft::log_index{} : own->applied;
+      if (applied < leader.commit && is_catching_up(cluster, *node, row, leader)) {
+        row.catching_up[id] = raft::distance(applied, leader.commit);
+      }
+    }
+  }
+}
+
 group_row row_of(const cluster_picture& cluster, const std::string& name) {
   const auto* placed = lookup(cluster.placement().groups, name);
   const auto* best = best_replica(cluster, name);
   group_row row{name, placed != nullptr ? placed->app : best->app};
   row.is_of_kind = is_kind(cluster, row.app);
   if (best != nullptr) row.leader = present_leader(cluster, name, *best);
-  if (cluster.leader_of(name) != nullptr) row.commit = best->commit;
   if (placed != nullptr) {
     row.bytes = placed->bytes;
     if (row.leader.is_none()) row.leader = placed->leader;
   }
   add_members(row, cluster, placed, best);
+  if (const auto* leader = cluster.leader_of(name)) add_leaders_view(row, cluster, *leader);
   const bool is_new = best == nullptr || (best->is_electing && best->commit.is_none());
   row.is_leaderless = row.leader.is_none() && !(row.is_of_kind && is_new &&
                                                 2 * row.out_of_service.size() < row.voters.size());

@@ -4,6 +4,8 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -31,6 +33,11 @@ struct group_row {
   // Both are false for a kind's group that is being created or removed.
   bool is_leaderless = false;
   bool has_missing_replica = false;
+
+  // The next two fields are empty unless the leader has reported.
+  /// The members that are catching up, each with the committed entries that it has yet to apply.
+  std::map<node_id, std::uint64_t> catching_up{};
+  std::optional<quota_report> quota{};  ///< if it has a limit
 };
 
 /// Without the directory. First the groups that are on every node, and then by app or kind: shards

@@ -82,6 +82,16 @@ struct channel_report {
 /// A gap in a channel cannot be repaired, so it is reported for a limited time.
 inline constexpr std::uint64_t gap_age_ms_max = 86'400'000;
 
+/// A quota_status. A limit of 0 means none.
+struct quota_report {
+  std::uint64_t size = 0;
+  std::uint64_t size_max = 0;
+  bool is_size_exact = false;
+  std::uint64_t write_rate = 0;
+  std::uint64_t write_rate_max = 0;
+  friend bool operator==(const quota_report&, const quota_report&) = default;
+};
+
 /// A groups::rejection.
 struct rejection_report {
   node_id peer;
@@ -218,6 +228,7 @@ struct node_report {
   /// The groups that it has stopped to save its disk for the others, and how much each has grown.
   std::map<std::string, std::uint64_t> stopped_growth{};
   std::map<std::string, channel_report> channels{};  ///< by group; only those that say something
+  std::map<std::string, quota_report> quotas{};      ///< of the groups with a limit that it leads
 };
 
 // ---- the directory -----------------------------------------------------------------------------

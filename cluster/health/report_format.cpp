@@ -55,6 +55,14 @@ void fields(auto& f, codec::is<channel_report> auto& m) {
   f("queued", m.queued);
 }
 
+void fields(auto& f, codec::is<quota_report> auto& m) {
+  f("size", m.size);
+  f("size_max", m.size_max);
+  f("is_size_exact", m.is_size_exact);
+  f("write_rate", m.write_rate);
+  f("write_rate_max", m.write_rate_max);
+}
+
 void fields(auto& f, codec::is<rejection_report> auto& m) {
   f("peer", m.peer);
   f("address", m.address, as::binary{});
@@ -181,6 +189,8 @@ void fields(auto& f, codec::is<node_report> auto& m) {
   f("stopped_growth", m.stopped_growth, map_of());
   if (!codec::supports(level, codec::feature::channels)) return;
   f("channels", m.channels, map_of(as::tuple{7}));
+  if (!codec::supports(level, codec::feature::quotas)) return;
+  f("quotas", m.quotas, map_of(as::tuple{5}));
 }
 
 std::string encode_report(const node_report& report) {

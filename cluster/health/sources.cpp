@@ -60,6 +60,14 @@ channel_report channels_of(const channel_status& status) {
   return out;
 }
 
+quota_report quota_report_of(const quota_status& status) {
+  return {.size = status.size,
+          .size_max = status.limits.size_max.value_or(0),
+          .is_size_exact = status.is_size_exact,
+          .write_rate = status.write_rate,
+          .write_rate_max = status.limits.write_rate_max.value_or(0)};
+}
+
 placed_group placed_group_of(const placement::group_record& group, const placement_faults& faults,
                              const placement::group_report* led, std::uint64_t now_ms) {
   const auto found = faults.of(group);
@@ -101,6 +109,9 @@ node_report report_of(const node_status& status, std::vector<std::string> not_re
     report.replicas[group.name] = replica_of(group, connected);
     if (auto channels = channels_of(group.channels); channels != channel_report{}) {
       report.channels[group.name] = std::move(channels);
+    }
+    if (group.core.soft.role == raft::role::leader && group.quota.limits != troupe::quota{}) {
+      report.quotas[group.name] = quota_report_of(group.quota);
     }
     report.level = std::max(report.level, static_cast<std::uint32_t>(group.level));
   }

@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "cluster/health/cluster_picture.hpp"
 #include "http/health/overview_route.hpp"
 #include "http/health/verdict_json.hpp"
 #include "http/metrics/families.hpp"
@@ -18,12 +19,26 @@ namespace {
 
 using surveyor_ptr = std::shared_ptr<groups::health_surveyor>;
 
+/// Null unless the node has reported its settings.
+nlohmann::ordered_json describe_protection(const health::node_report* node) {
+  if (node == nullptr || !node->settings.contains("auth")) return nullptr;
+  const auto setting = [node](const std::string& name) {
+    const auto* value = health::lookup(node->settings, name);
+    return value == nullptr ? std::string() : *value;
+  };
+  return {{"auth", setting("auth") == "true"},
+          {"auth_clients", setting("auth-clients") == "true"},
+          {"tls_mode", setting("tls-mode")}};
+}
+
 response describe_health(const health::survey& seen, const health::verdict& verdict) {
   auto out = describe_verdict<nlohmann::ordered_json>(verdict);
   for (auto& node : out["nodes"]) {
     const raft::node_id id{node["id"].get<std::uint64_t>()};
     const bool is_placed = seen.placement && seen.placement->nodes.contains(id);
     node["zone"] = is_placed ? seen.placement->nodes.at(id).zone : "";
+    const auto report = std::ranges::find(seen.nodes, id, &health::node_report::id);
+    node["protection"] = describe_protection(report == seen.nodes.end() ? nullptr : &*report);
   }
   return json_answer(out);
 }

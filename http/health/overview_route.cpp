@@ -1,6 +1,7 @@
 #include "http/health/overview_route.hpp"
 
 #include <algorithm>
+#include <cctype>
 #include <cmath>
 #include <map>
 #include <mutex>
@@ -20,16 +21,21 @@ using overview_json = nlohmann::ordered_json;
 constexpr std::uint64_t overview_rows_max = 500;
 constexpr std::size_t ranked_rows_max = 10;
 constexpr std::size_t waiting_names_max = 5;
+/// Only a leap (raft/rescue.hpp) covers this many indexes.
+constexpr std::uint64_t leap_indexes_min = std::uint64_t{1} << 32U;
 
 struct overview_query {
   std::string of;  ///< a kind or an app; empty for all groups
+  std::string name;
   std::string contains;
   std::string only;
   std::uint64_t offset = 0;
   std::uint64_t limit = 0;
 
   [[nodiscard]] bool lists(const health::group_row& row) const {
-    if (row.name.find(contains) == std::string::npos) return false;
+    const auto lower = [](char c) { return std::tolower(static_cast<unsigned char>(c)); };
+    if (!name.empty() && row.name != name) return false;
+    if (!std::ranges::contains_subrange(row.name, contains, {}, lower, lower)) return false;
     if (only == "missing_replica") return row.has_missing_replica;
     if (only == "leaderless") return row.is_leaderless;
     return only != "moving" || !row.move_reason.empty();
@@ -50,7 +56,7 @@ or_refusal<overview_query> read_overview_query(const request& asked) {
   if (!only.empty() && only != "missing_replica" && only != "leaderless" && only != "moving") {
     return malformed_part("only: must be missing_replica, leaderless or moving");
   }
-  return overview_query{text("of"), text("contains"), only, *offset, *limit};
+  return overview_query{text("of"), text("name"), text("contains"), only, *offset, *limit};
 }
 
 struct rated_row {
@@ -116,6 +122,9 @@ overview_json count_by_node(const health::cluster_picture& cluster, const rated_
     std::uint64_t arriving = 0;
     std::uint64_t leaving = 0;
     std::uint64_t bytes = 0;
+    std::uint64_t catching_up = 0;
+    std::uint64_t entries_behind = 0;
+    bool has_leap_ahead = false;
   };
   std::map<raft::node_id, share> shares;
   for (const auto& [id, node] : cluster.states()) shares.try_emplace(id);
@@ -129,6 +138,11 @@ overview_json count_by_node(const health::cluster_picture& cluster, const rated_
     }
     for (const auto id : group->arriving) ++shares[id].arriving;
     for (const auto id : group->leaving) ++shares[id].leaving;
+    for (const auto& [id, entries] : group->catching_up) {
+      ++shares[id].catching_up;
+      shares[id].entries_behind += entries;
+      if (entries >= leap_indexes_min) shares[id].has_leap_ahead = true;
+    }
     if (!group->leader.is_none()) ++shares[group->leader].leaders;
   }
   auto nodes = overview_json::array();
@@ -150,6 +164,9 @@ overview_json count_by_node(const health::cluster_picture& cluster, const rated_
          {"arriving", held.arriving},
          {"leaving", held.leaving},
          {"bytes", held.bytes},
+         {"catching_up", held.catching_up},
+         {"entries_behind",
+          held.has_leap_ahead ? overview_json() : overview_json(held.entries_behind)},
          {"disk_bytes", has_disk ? overview_json(report->machine.disk_bytes) : overview_json()},
          {"disk_free_bytes",
           has_disk ? overview_json(report->machine.disk_free_bytes) : overview_json()}});
@@ -181,6 +198,30 @@ overview_json count_waits(const health::placement_summary& placement) {
 
 // ---- lists -------------------------------------------------------------------------------------
 
+/// With the members of a replica's `quota`.
+overview_json describe_quota_use(const health::quota_report& use) {
+  auto out = overview_json::object();
+  if (use.size_max != 0) {
+    out["size_max"] = use.size_max;
+    out["size"] = use.size;
+    out["size_exact"] = use.is_size_exact;
+  }
+  if (use.write_rate_max != 0) {
+    out["write_rate_max"] = use.write_rate_max;
+    out["write_rate"] = use.write_rate;
+  }
+  return out;
+}
+
+/// The larger of the parts of its two limits that a group uses.
+double used_part_of_quota(const rated_row& row) {
+  const auto part = [](std::uint64_t used, std::uint64_t limit) {
+    return limit == 0 ? 0.0 : static_cast<double>(used) / static_cast<double>(limit);
+  };
+  const auto use = row.group->quota.value_or(health::quota_report{});
+  return std::max(part(use.size, use.size_max), part(use.write_rate, use.write_rate_max));
+}
+
 /// Omits what is empty or false, which holds for most members of most rows.
 overview_json describe_row(const rated_row& row) {
   const auto& group = *row.group;
@@ -195,6 +236,8 @@ overview_json describe_row(const rated_row& row) {
                                     {"leaving", &group.leaving}}) {
     for (const auto id : *nodes) out[name].push_back(id.value());
   }
+  for (const auto& [id, entries] : group.catching_up) out["catching_up"].push_back(id.value());
+  if (group.quota) out["quota"] = describe_quota_use(*group.quota);
   if (!group.move_reason.empty()) out["move"] = group.move_reason;
   if (group.has_missing_replica) out["missing_replica"] = true;
   if (group.is_leaderless) out["leaderless"] = true;
@@ -225,6 +268,7 @@ void add_group_lists(overview_json& out, const rated_rows& rows, const overview_
   out["groups"] = std::move(page);
   out["largest"] = ranked_by(rows, [](const rated_row& row) { return row.group->bytes; });
   out["busiest"] = ranked_by(rows, [](const rated_row& row) { return row.rate.value_or(0); });
+  out["fullest"] = ranked_by(rows, used_part_of_quota);
 }
 
 // ---- the route ---------------------------------------------------------------------------------

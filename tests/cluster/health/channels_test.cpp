@@ -25,6 +25,7 @@ TEST_CASE("a stalled channel's finding names its ends, its age and its cause", "
              Contains("channel_stalled: group bank:x takes no messages from b, a") &&
                  Contains("90 s): no leader") && Contains("troupectl group show bank:x"));
   CHECK(diagnose(seen).findings.at(0).group == "b");
+  CHECK(diagnose(seen).findings.at(0).groups == std::vector<std::string>{"b", "bank:x", "a"});
 }
 
 TEST_CASE("many stalled receivers get a limited number of findings, the oldest first",
@@ -82,7 +83,7 @@ TEST_CASE("a report has only the channels that need attention, from level 8", "[
   report.level = 7;
   CHECK(decode_report(encode_report(report)).value().channels.empty());
   report.level = 8;
-  CHECK(encode_report(report).ends_with("\x81\xa1\x61\x97\xc3\xc3\x05\x06\xa1\x62\xc4\x01x\x07"));
+  CHECK(encode_report(report).contains("\x81\xa1\x61\x97\xc3\xc3\x05\x06\xa1\x62\xc4\x01x\x07"));
   CHECK(decode_report(encode_report(report)).value().channels == report.channels);
 }
 

@@ -133,5 +133,47 @@ TEST_CASE("a group's row is missing a replica until the repair has ended") {
   CHECK(row.leaving == std::vector{three});
 }
 
+TEST_CASE("a group's row has the quota use that its leader reports") {
+  auto seen = with_tenant(true);
+  seen.nodes[1].quotas["tenant:a"] = {.size = 1, .size_max = 9};  // a deposed leader's
+  CHECK_FALSE(row_named(seen, "tenant:a").quota.has_value());
+  seen.nodes[0].quotas["tenant:a"] = {.size = 5, .size_max = 9};
+  CHECK(row_named(seen, "tenant:a").quota.value_or(quota_report{}).size == 5);
+}
+
+TEST_CASE("a group's row names the members that are catching up, but not a usual lag") {
+  auto seen = with_tenant(true);
+  for (auto& node : seen.nodes) node.replicas.at("tenant:a").applied = raft::log_index{50'000};
+  auto& own = seen.nodes[2].replicas.at("tenant:a");
+  auto& progress = seen.nodes[0].replicas.at("tenant:a").progress.at(three);
+  own.applied = own.commit = raft::log_index{30'000};
+  std::map<node_id, std::uint64_t> expected{{three, 20'000}};
+  SECTION("it has only reported earlier than its leader") {
+    expected.clear();
+  }
+  SECTION("its log is behind") {
+    progress.match = own.commit;
+  }
+  SECTION("it receives a snapshot") {
+    progress.match = {};
+  }
+  SECTION("it has the entries, but has not applied them") {
+    own.commit = raft::log_index{50'000};
+  }
+  SECTION("its node is not ready, and does not name the group") {
+    seen.nodes[2].not_ready = {"tenant: 7 more are not ready"};
+  }
+  SECTION("it has not loaded its state") {
+    own = {.app = "tenant"};
+    expected[three] = 50'000;
+  }
+  SECTION("it is faulty, and so makes no progress") {
+    progress.match = {};
+    own.problems = {{"stuck", "why"}};
+    expected.clear();
+  }
+  CHECK((row_named(seen, "tenant:a").catching_up == expected));
+}
+
 }  // namespace
 }  // namespace troupe::health::testing

@@ -21,6 +21,26 @@ TEST_CASE("a leader's report takes from the links which followers respond") {
   CHECK((progress.at(one).responds && progress.at(two).responds && !progress.at(three).responds));
 }
 
+TEST_CASE("a report has the quota use of the groups that the node leads, from level 8") {
+  node_status status;
+  auto& group = status.groups.emplace_back();
+  group.name = "t:z";
+  group.quota.limits.size_max = 9;
+  group.quota.size = 5;
+  group.quota.is_size_exact = true;
+  group.quota.write_rate = 2;
+  CHECK(report_of(status, {}, {}, {}).quotas.empty());
+  group.core.soft.role = raft::role::leader;
+  auto report = report_of(status, {}, {}, {});
+  report.level = 7;
+  CHECK(decode_report(encode_report(report)).value().quotas.empty());
+  report.level = 8;
+  CHECK(encode_report(report).ends_with(std::string("\x81\xa3t:z\x95\x05\x09\xc3\x02") + '\0'));
+  CHECK(decode_report(encode_report(report)).value().quotas == report.quotas);
+  group.quota = {};
+  CHECK(report_of(status, {}, {}, {}).quotas.empty());
+}
+
 TEST_CASE("a node that has never run blocks a version that is not active yet") {
   placement::directory state;
   state.nodes[one].description = {.storage_id = 7, .zone = "", .supported = {{"shop", {1, 2}}}};
@@ -73,7 +93,7 @@ TEST_CASE("a health report has fixed bytes, and a truncated one is rejected") {
   report.level = 7;
   CHECK(decode_report(encode_report(report)).value().stopped_growth.empty());
   report.level = 8;
-  CHECK(encode_report(report).ends_with("\x81\xa3t:a\x09\x80"));
+  CHECK(encode_report(report).ends_with("\x81\xa3t:a\x09\x80\x80"));
   CHECK(decode_report(encode_report(report)).value().stopped_growth == report.stopped_growth);
 }
 
