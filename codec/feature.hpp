@@ -127,6 +127,8 @@ enum class feature : std::uint8_t {
   tenant_apps = 8,
   /// The key-value store keeps its events in pages, and their state in a row of its own.
   event_pages = 8,
+  /// An operator's command for one actor or run can have an idempotency key.
+  control_keys = 8,
 
   // ---- workers ----------------------------------------------------------------------------------
   /// A worker app keeps its earlier versions and who declared them, and an operator can go back.
@@ -228,6 +230,8 @@ enum class feature : std::uint8_t {
   conditional_registrations = 5,
   /// A lock's fencing token is a log index, so that no restore or rescue repeats it.
   index_fences = 8,
+  /// One command compares a configuration's digest and removes it.
+  conditional_removals = 8,
 };
 
 constexpr group_level level_of(feature wanted) {

@@ -133,6 +133,10 @@ void fields(auto& f, codec::is<control_command> auto& m) {
     codec::as::at_most{static_cast<std::uint64_t>(actor_action::retry_steps_now)});
   f("actor", m.actor);
   f("timer", m.timer);
+  if (!final_part(f, !m.idempotency_key.empty())) return;
+  f("idempotency key", m.idempotency_key);
+  f.require(!m.idempotency_key.empty() && m.idempotency_key.size() <= key_bytes_max,
+            "idempotency key: must have 1 to 256 bytes, or be left out");
 }
 
 void fields(auto& f, codec::is<cancel_effect_command> auto& m) {
@@ -396,6 +400,9 @@ codec::group_level level_of(const shard_command& command) {
   }
   if (declare != nullptr && declare->by) return codec::level_of(codec::feature::activations);
   const auto* const control = std::get_if<control_command>(&command);
+  if (control != nullptr && !control->idempotency_key.empty()) {
+    return codec::level_of(codec::feature::control_keys);
+  }
   if (control != nullptr && control->action >= actor_action::pause_type) {
     return codec::level_of(codec::feature::operator_pauses);
   }

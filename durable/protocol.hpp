@@ -349,6 +349,8 @@ struct control_command {
   actor_address actor{};
   /// For cancel_timer. From level 7, terminate_run spares a finished run unless it is empty.
   std::string timer{};
+  /// Only with an actor's key, and from level 8. A repeat gets the first reply that was a success.
+  std::string idempotency_key{};
 };
 /// Ends a pending effect; its actor gets `outcome_unknown`. Error: invalid_argument if it has
 /// ended.

@@ -58,7 +58,7 @@ constexpr input_rule input_rules[] = {
     // These take all the fields of a Nacos publication.
     {"POST", "import/config", "*", body_form::fields},
     {"DELETE", "import/config", "*", body_form::fields},
-    {"POST", "groups/*/command", {}, body_form::bytes},
+    {"POST", "groups/*/command", {}, body_form::bytes, " session "},
     {"POST", "groups/*/query", {}, body_form::bytes},
     {"PUT", "restore/backup", {}, body_form::bytes, " offset "},
     {"POST", "erasure", {}, body_form::fields, " phase wait_ms "},

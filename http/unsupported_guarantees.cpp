@@ -28,11 +28,13 @@ enum route_set : unsigned {
   /// Of an administrative change, the parts that it does not read.
   unread_part = 1U << 9U,
   group_creation = 1U << 10U,
+  actor_control = 1U << 11U,  ///< an operator's command for actors or runs
 
   single_key = key_read | key_put | key_delete,
   key_writes = key_put | key_delete | key_transaction,
   key_routes = single_key | key_list | key_transaction,
-  all_writes = key_writes | actor_call | other_write | resharding_start | group_creation,
+  keyed_writes = key_writes | actor_call | group_creation | actor_control,
+  all_writes = keyed_writes | other_write | resharding_start,
   all_routes = key_routes | all_writes | other_read,
 };
 
@@ -52,7 +54,8 @@ constexpr std::string_view condition_advice =
 constexpr std::string_view ttl_advice =
     "PUT /kv/v1/{key} takes the parameter ttl_ms, and a put in POST /kv/v1 the field \"ttl_ms\"";
 constexpr std::string_view retry_advice =
-    "writes to /kv/v1, calls of actors and creations of groups take the header Idempotency-Key";
+    "writes to /kv/v1, calls and controls of actors and runs, and creations of groups take the "
+    "header Idempotency-Key";
 constexpr std::string_view watch_advice =
     "to wait for changes, use GET /kv/v1?watch=true with key or prefix, and cursor";
 constexpr std::string_view prefix_advice =
@@ -88,7 +91,7 @@ constexpr guarantee header_guarantees[] = {
     {"If-None-Match", all_writes, condition_advice, single_key | group_creation},
     {"If-Unmodified-Since", all_routes, condition_advice},
     {"If", all_routes, condition_advice},
-    {"Idempotency-Key", all_writes, retry_advice, key_writes | actor_call | group_creation},
+    {"Idempotency-Key", all_writes, retry_advice, keyed_writes},
     {"X-Idempotency-Key", all_writes, retry_advice},
     {"TTL", all_writes, ttl_advice},
     {"X-TTL", all_writes, ttl_advice},
@@ -104,9 +107,11 @@ unsigned route_of(const request& r) {
   }
   if (r.path == "/kv/v1") return is_read ? key_list : key_transaction;
   if (r.path.starts_with("/actors/")) return is_read ? other_read : actor_call;
-  if (r.method == "POST" && r.path.starts_with("/admin/v1/apps/") &&
-      r.path.ends_with("/resharding")) {
-    return resharding_start;
+  if (r.method == "POST" && r.path.starts_with("/admin/v1/apps/")) {
+    if (r.path.ends_with("/resharding")) return resharding_start;
+    for (const auto* end : {"-actor", "-runs", "/cancel-timer"}) {
+      if (r.path.ends_with(end)) return actor_control;
+    }
   }
   constexpr std::string_view groups = "/admin/v1/groups/";
   if (r.method == "PUT" && r.path.starts_with(groups) && r.path.rfind('/') < groups.size()) {

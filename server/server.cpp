@@ -218,7 +218,8 @@ http::server_parts http_parts_of(const std::shared_ptr<node>& running,
       },
       [running](const std::string& name, auto done) {
         groups::check_not_being_restored(*running, name, std::move(done));
-      }};
+      },
+      [running] { return running->inside().facts->nodes->agreed(); }};
   parts.extensions.push_back(http::actors_extension(apps));
   parts.extensions.push_back(
       http::activity_extension(running->inside().others, running->inside().system(),

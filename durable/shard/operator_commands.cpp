@@ -7,6 +7,7 @@
 #include "codec/feature.hpp"
 #include "durable/shard/entry_run.hpp"
 #include "durable/shard/handlers/admission.hpp"
+#include "durable/shard/handlers/call_record.hpp"
 #include "durable/shard/queues/backlogs.hpp"
 #include "durable/shard/queues/event_log.hpp"
 #include "durable/shard/queues/timer_table.hpp"
@@ -24,6 +25,15 @@ std::string_view run_order_for(const control_command& control, const shard_write
     return spares_finished ? run_order::terminate_unfinished : run_order::terminate;
   }
   return action == actor_action::retry_run ? run_order::retry : run_order::retry_now;
+}
+
+/// The call under which the reply is stored. All operators share one caller, which no user has.
+call_command call_for_control(const control_command& control) {
+  return {.actor = control.actor,
+          .name = "control " + std::to_string(static_cast<int>(control.action)),
+          .message = control.timer,
+          .caller = std::string(1, '\0'),
+          .idempotency_key = control.idempotency_key};
 }
 
 /// The messages that the actor has sent for later, and the deadlines of its requests.
@@ -106,6 +116,12 @@ reply entry_run::operator()(const control_command& control) {
   }
   auto problem = check_own_address(scope_, active_, actor);
   if (problem.code != error_code::ok) return failed_reply(std::move(problem));
+  const auto call = call_for_control(control);
+  call_record record(w_, call);
+  if (auto repeated = record.find_reply()) {
+    if (!repeated->success) return *std::move(repeated);
+    return reply::ok(decode_reply<call_reply>(repeated->data).value().value);
+  }
   begin_writing();
   control_reply done;
   const bool is_run =
@@ -160,6 +176,8 @@ reply entry_run::operator()(const control_command& control) {
     case actor_action::resume_type:
       break;
   }
+  record.store(encode_reply(call_reply{.value = encode_reply(done)}),
+               active_.idempotency_key_ttl_ms);
   return finish_with(done);
 }
 

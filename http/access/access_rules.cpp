@@ -87,12 +87,13 @@ std::vector<resource> touched_groups(const request& r, const form_ptr& /*form*/)
 
 /// A query is one with any method, since its text may be in a body.
 bool is_group_command(const request& r) {
-  return mode_of(r.method) == access_mode::write && r.path.ends_with("/command");
+  return mode_of(r.method) == access_mode::write &&
+         (r.path.ends_with("/command") || r.path.ends_with("/sessions"));
 }
 
 /// The group of a kind that gets a command or a query as text; else empty.
 std::string group_used_by(const request& r) {
-  return group_before(r, is_group_command(r) ? "/command" : "/query");
+  return group_before(r, is_group_command(r) ? r.path.substr(r.path.rfind('/')) : "/query");
 }
 
 std::vector<resource> used_groups(const request& r, const form_ptr& /*form*/) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "codec/group_level.hpp"
 #include "durable/host/hosted_app.hpp"
 #include "http/actors/app_tallies.hpp"
 #include "http/extension.hpp"
@@ -22,6 +23,8 @@ struct app_source {
   using check = std::function<void(const std::string& name, std::function<void(error)> done)>;
   check explain_missing;  ///< why `find` has returned null
   check check_start;      ///< why the app must not be started now, or code ok
+  /// The cluster's feature level.
+  std::function<codec::group_level()> level = [] { return codec::newest_group_level; };
   std::shared_ptr<app_tallies> tallies = std::make_shared<app_tallies>();
 };
 

@@ -2,6 +2,7 @@
 
 #include <limits>
 
+#include "codec/feature.hpp"
 #include "durable/encoding/json.hpp"
 #include "durable/encoding/start_signal.hpp"
 #include "durable/shard/types/result_check.hpp"
@@ -229,6 +230,16 @@ void start_app(const exchange_ptr& call, const app_ptr& app, const app_source::c
   });
 }
 
+/// Empty without the header, and while the shards cannot store it: operators need their commands
+/// during an upgrade too.
+or_refusal<std::string> read_control_key(const request& r, codec::group_level level) {
+  const auto key = r.header("Idempotency-Key");
+  if (!key) return std::string();
+  const auto problem = durable::check_key("Idempotency-Key", *key);
+  if (problem.code != error_code::ok) return raft::unexpected(answer_of(problem));
+  return codec::supports(level, codec::feature::control_keys) ? std::string(*key) : std::string();
+}
+
 or_refusal<std::vector<durable::table_read>> wanted_rows(const durable::schema& active,
                                                          const durable::actor_address& actor,
                                                          const query_string& query) {
@@ -293,6 +304,7 @@ void add_app_routes(router& routes, const app_source& apps) {
   };
   add("GET", "effects", list_effects);
   add("GET", "dead-letters", list_dead_letters);
+  add("GET", "dead-letter-count", count_dead_letters);
   add("GET", "paused", list_paused);
   add("GET", "versions", list_app_versions, tenant_need::one_or_all);
   add("GET", "journal", export_journal);
@@ -313,19 +325,26 @@ void add_app_routes(router& routes, const app_source& apps) {
         [operate, how](const exchange_ptr& call, const app_ptr& app) { operate(call, app, how); },
         need);
   };
+  const auto post_once = [&](const char* path, auto operate, auto how) {
+    add("POST", path,
+        [operate, how, level = apps.level](const exchange_ptr& call, const app_ptr& app) {
+          const auto key = read_control_key(call->request(), level());
+          key ? operate(call, app, how, *key) : call->respond(key.error());
+        });
+  };
   post("pause", set_app_paused, true, tenant_need::one_or_all);
   post("resume", set_app_paused, false, tenant_need::one_or_all);
-  post("pause-actor", control_actor, durable::actor_action::pause);
-  post("resume-actor", control_actor, durable::actor_action::resume);
-  post("purge-actor", control_actor, durable::actor_action::purge);
-  post("delete-actor", control_actor, durable::actor_action::erase);
-  post("cancel-timer", control_actor, durable::actor_action::cancel_timer);
-  post("cancel-runs", operate_runs, run_operation::cancel);
-  post("resume-runs", operate_runs, run_operation::resume);
-  post("terminate-runs", operate_runs, run_operation::terminate);
-  post("retry-runs", operate_runs, run_operation::retry);
-  post("retry-now-runs", operate_runs, run_operation::retry_now);
-  post("delete-runs", operate_runs, run_operation::erase);
+  post_once("pause-actor", control_actor, durable::actor_action::pause);
+  post_once("resume-actor", control_actor, durable::actor_action::resume);
+  post_once("purge-actor", control_actor, durable::actor_action::purge);
+  post_once("delete-actor", control_actor, durable::actor_action::erase);
+  post_once("cancel-timer", control_actor, durable::actor_action::cancel_timer);
+  post_once("cancel-runs", operate_runs, run_operation::cancel);
+  post_once("resume-runs", operate_runs, run_operation::resume);
+  post_once("terminate-runs", operate_runs, run_operation::terminate);
+  post_once("retry-runs", operate_runs, run_operation::retry);
+  post_once("retry-now-runs", operate_runs, run_operation::retry_now);
+  post_once("delete-runs", operate_runs, run_operation::erase);
   post("retry", resolve_dead_letters, true);
   post("drop", resolve_dead_letters, false);
   post("start", start_app, apps.check_start, tenant_need::one_or_all);

@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <chrono>
 #include <limits>
+#include <ranges>
 #include <set>
+#include <utility>
+#include <vector>
 
 #include "durable/host/worker_host.hpp"
 #include "http/actors/across_shards.hpp"
@@ -129,34 +132,107 @@ class bulk_resolution : public std::enable_shared_from_this<bulk_resolution> {
   error failure_;
 };
 
-void resolve_matching(const exchange_ptr& call, const app_ptr& app, bool retry) {
-  const auto query = read_only_these(call->request(), {"type", "key", "name", "reason", "all"});
-  if (!query) return call->respond(query.error());
-  const durable::dead_letter_filter filter{{text_in(*query, "type"), text_in(*query, "key")},
-                                           text_in(*query, "name"),
-                                           text_in(*query, "reason")};
+/// Reads one page of one shard at a time.
+class letter_count : public std::enable_shared_from_this<letter_count> {
+ public:
+  letter_count(exchange_ptr call, app_ptr app, durable::dead_letter_filter filter,
+               std::chrono::milliseconds timeout)
+      : call_(std::move(call)),
+        app_(std::move(app)),
+        filter_(std::move(filter)),
+        deadline_(std::chrono::steady_clock::now() + timeout) {}
+
+  void read(std::uint32_t shard, std::uint64_t from) {
+    query_options options;
+    options.timeout =
+        std::chrono::ceil<std::chrono::milliseconds>(deadline_ - std::chrono::steady_clock::now());
+    if (options.timeout.count() <= 0) {
+      return call_->respond(answer_of({error_code::read_timed_out, "the time is up", {}}));
+    }
+    app_->query(shard, durable::dead_letters_query{from, durable::page_items_max}, options,
+                [self = shared_from_this(), shard](const result& r) {
+                  if (!r) return self->call_->respond(answer_of(r.error()));
+                  post_aside(self->call_, [self, shard, r] {
+                    self->add(shard, reply_in<durable::work_reply>(*r));
+                  });
+                });
+  }
+
+ private:
+  void add(std::uint32_t shard, const durable::work_reply& page) {
+    for (const auto& letter : page.items) {
+      if (!filter_.matches(letter)) continue;
+      ++count_;
+      if (letter.can_retry) ++can_retry_;
+    }
+    if (page.has_more) return read(shard, page.next);
+    // In a command, 0 would mean no limit.
+    until_ += (shard == 0 ? "" : ".") + std::to_string(std::max<std::uint64_t>(page.next, 1));
+    if (shard + 1 < app_->shard_count()) return read(shard + 1, 0);
+    call_->respond(json_answer({{"count", count_}, {"can_retry", can_retry_}, {"until", until_}}));
+  }
+
+  exchange_ptr call_;
+  app_ptr app_;
+  durable::dead_letter_filter filter_;
+  std::chrono::steady_clock::time_point deadline_;
+  std::uint64_t count_ = 0;
+  std::uint64_t can_retry_ = 0;
+  std::string until_;  ///< the next ID of each shard, between dots
+};
+
+or_refusal<durable::dead_letter_filter> read_letter_filter(const query_string& query) {
+  durable::dead_letter_filter filter{{text_in(query, "type"), text_in(query, "key")},
+                                     text_in(query, "name"),
+                                     text_in(query, "reason")};
   const bool has_filter =
       filter.actor != durable::actor_address{} || !filter.name.empty() || !filter.reason.empty();
-  if (text_in(*query, "all") != (has_filter ? "" : "true")) {
-    return call->respond(
-        invalid_argument("give either id, or a filter (type, key, name, reason), or all=true"));
+  if (text_in(query, "all") != (has_filter ? "" : "true")) {
+    return malformed_part("give either id, or a filter (type, key, name, reason), or all=true");
   }
+  return filter;
+}
+
+/// The `until` of each shard's resolve_all_command.
+or_refusal<std::vector<std::uint64_t>> read_letter_ends(const query_string& query,
+                                                        std::uint32_t shard_count) {
+  const auto text = query.values.find("until");
+  if (!text) return std::vector<std::uint64_t>(shard_count);
+  std::vector<std::uint64_t> ends;
+  for (const auto part : std::views::split(*text, '.')) {
+    ends.push_back(parse_number(std::string_view(part), 1, UINT64_MAX).value_or(0));
+  }
+  if (ends.size() != shard_count || std::ranges::count(ends, 0U) != 0) {
+    return malformed_part("until: is not from a count of this app's dead letters; count again");
+  }
+  return ends;
+}
+
+void resolve_matching(const exchange_ptr& call, const app_ptr& app, bool retry) {
+  const auto query =
+      read_only_these(call->request(), {"type", "key", "name", "reason", "all", "until"});
+  if (!query) return call->respond(query.error());
+  const auto filter = read_letter_filter(*query);
+  if (!filter) return call->respond(filter.error());
+  const auto ends = read_letter_ends(*query, app->shard_count());
+  if (!ends) return call->respond(ends.error());
   const auto bulk = std::make_shared<bulk_resolution>(call, app, query->timeout);
   for (std::uint32_t shard = 0; shard < app->shard_count(); ++shard) {
-    bulk->send(shard, {.retry = retry, .filter = filter});
+    bulk->send(shard, {.retry = retry, .filter = *filter, .until = ends->at(shard)});
   }
 }
 
 }  // namespace
 
-void control_actor(const exchange_ptr& call, const app_ptr& app, durable::actor_action action) {
+void control_actor(const exchange_ptr& call, const app_ptr& app, durable::actor_action action,
+                   const std::string& idempotency_key) {
   parameter_names required{"type", "key"};
   if (action == durable::actor_action::cancel_timer) required.emplace_back("timer");
   const auto query = read_required(call->request(), required);
   if (!query) return call->respond(query.error());
   const durable::actor_address actor{text_in(*query, "type"), text_in(*query, "key")};
   app->propose(app->shard_of(actor),
-               durable::control_command{action, actor, text_in(*query, "timer")},
+               durable::control_command{action, actor, text_in(*query, "timer"), idempotency_key},
                options_within(call, query->timeout), respond_with_count(call));
 }
 
@@ -194,7 +270,7 @@ void resolve_dead_letters(const exchange_ptr& call, const app_ptr& app, bool ret
   const auto query = read_query(call->request(), propose_options{}.timeout);
   if (!query) return call->respond(query.error());
   if (!query->values.find("id")) return resolve_matching(call, app, retry);
-  for (const std::string name : {"type", "key", "name", "reason", "all"}) {
+  for (const std::string name : {"type", "key", "name", "reason", "all", "until"}) {
     if (query->values.find(name)) {
       return call->respond(invalid_argument(name + ": cannot be combined with id"));
     }
@@ -203,6 +279,14 @@ void resolve_dead_letters(const exchange_ptr& call, const app_ptr& app, bool ret
   if (!id) return call->respond(id.error());
   app->propose(durable::shard_of_id(*id, app->shard_count()), durable::resolve_command{*id, retry},
                options_within(call, query->timeout), respond_with_status(call));
+}
+
+void count_dead_letters(const exchange_ptr& call, const app_ptr& app) {
+  const auto query = read_only_these(call->request(), {"type", "key", "name", "reason", "all"});
+  if (!query) return call->respond(query.error());
+  const auto filter = read_letter_filter(*query);
+  if (!filter) return call->respond(filter.error());
+  std::make_shared<letter_count>(call, app, *filter, query->timeout)->read(0, 0);
 }
 
 void activate_app_version(const exchange_ptr& call, const app_ptr& app, bool is_preview) {

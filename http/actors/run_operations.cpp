@@ -31,22 +31,23 @@ std::string without_run_name(std::string message, const durable::actor_address& 
 
 durable::shard_command command_for_run(run_operation operation, const durable::actor_address& run,
                                        const durable::hosted_app& app, const std::string& user,
-                                       bool reaches_finished) {
+                                       bool reaches_finished, const std::string& idempotency_key) {
   using action = durable::actor_action;
+  const auto control = [&](action wanted, const char* timer) {
+    return durable::control_command{wanted, run, timer, idempotency_key};
+  };
   if (operation == run_operation::terminate) {
-    return durable::control_command{action::terminate_run, run,
-                                    reaches_finished ? "" : "unfinished"};
+    return control(action::terminate_run, reaches_finished ? "" : "unfinished");
   }
-  if (operation == run_operation::retry) return durable::control_command{action::retry_run, run};
-  if (operation == run_operation::retry_now) {
-    return durable::control_command{action::retry_steps_now, run};
-  }
-  if (operation == run_operation::erase) return durable::control_command{action::erase, run};
+  if (operation == run_operation::retry) return control(action::retry_run, "");
+  if (operation == run_operation::retry_now) return control(action::retry_steps_now, "");
+  if (operation == run_operation::erase) return control(action::erase, "");
   // A run on an SDK's own engine gets the call once a worker runs.
   return durable::call_command{.actor = run,
                                .name = operation == run_operation::cancel ? "cancel" : "resume",
                                .message = std::string(durable::encoded_defaults),
                                .caller = user,
+                               .idempotency_key = idempotency_key,
                                .is_async = app.definition().has_workers};
 }
 
@@ -57,11 +58,12 @@ class run_batch : public std::enable_shared_from_this<run_batch> {
   using clock = std::chrono::steady_clock;
 
   run_batch(exchange_ptr call, app_ptr app, run_operation operation, run_filter filter,
-            std::chrono::milliseconds timeout)
+            std::string idempotency_key, std::chrono::milliseconds timeout)
       : call_(std::move(call)),
         app_(std::move(app)),
         operation_(operation),
         filter_(std::move(filter)),
+        idempotency_key_(std::move(idempotency_key)),
         last_send_(clock::now() + timeout / 2),
         deadline_(clock::now() + timeout) {}
 
@@ -114,7 +116,8 @@ class run_batch : public std::enable_shared_from_this<run_batch> {
                  std::chrono::ceil<std::chrono::milliseconds>(deadline_ - clock::now()));
     ++in_flight_;
     app_->propose(app_->shard_of(run),
-                  command_for_run(operation_, run, *app_, call_->user(), reaches_finished()),
+                  command_for_run(operation_, run, *app_, call_->user(), reaches_finished(),
+                                  idempotency_key_),
                   options, [self = shared_from_this(), run](const result& r) {
                     self->call_->post([self, run, r] { self->receive(run, r); });
                   });
@@ -171,6 +174,7 @@ class run_batch : public std::enable_shared_from_this<run_batch> {
   const app_ptr app_;
   const run_operation operation_;
   const run_filter filter_;
+  const std::string idempotency_key_;
   const clock::time_point last_send_;
   const clock::time_point deadline_;
   run_page page_;
@@ -207,14 +211,14 @@ or_refusal<run_search> read_run_selection(const request& r) {
 }
 
 void operate_on_selection(const exchange_ptr& call, const app_ptr& app, run_operation operation,
-                          const run_search& search) {
+                          const run_search& search, const std::string& idempotency_key) {
   const auto& type = search.filter.type;
   if (!is_workflow_in(*app->active_schema(0), type)) {
     return call->respond(invalid_argument("type: app " + app->definition().name +
                                           " has no workflow " + durable::printable(type)));
   }
-  const auto batch =
-      std::make_shared<run_batch>(call, app, operation, search.filter, search.options.timeout);
+  const auto batch = std::make_shared<run_batch>(call, app, operation, search.filter,
+                                                 idempotency_key, search.options.timeout);
   search_runs(call, app, search, [call, batch](run_page page) {
     call->post([batch, page = std::move(page)]() mutable { batch->start(std::move(page)); });
   });
@@ -222,13 +226,16 @@ void operate_on_selection(const exchange_ptr& call, const app_ptr& app, run_oper
 
 }  // namespace
 
-void operate_runs(const exchange_ptr& call, const app_ptr& app, run_operation operation) {
+void operate_runs(const exchange_ptr& call, const app_ptr& app, run_operation operation,
+                  const std::string& idempotency_key) {
   const auto search = read_run_selection(call->request());
   if (!search) return call->respond(search.error());
-  if (app->knows_schema(0)) return operate_on_selection(call, app, operation, *search);
+  if (app->knows_schema(0)) {
+    return operate_on_selection(call, app, operation, *search, idempotency_key);
+  }
   app->fetch_schema(0, search->options.timeout, [=, search = *search](const error& why) {
     if (why.code != error_code::ok) return call->respond(answer_of(why));
-    operate_on_selection(call, app, operation, search);
+    operate_on_selection(call, app, operation, search, idempotency_key);
   });
 }
 

@@ -10,7 +10,9 @@ namespace troupe::http {
 
 enum class run_operation : std::uint8_t { cancel, resume, terminate, retry, retry_now, erase };
 
-/// POST /admin/v1/apps/{app}/cancel-runs, and so on.
-void operate_runs(const exchange_ptr& call, const app_ptr& app, run_operation operation);
+/// POST /admin/v1/apps/{app}/cancel-runs, and so on. Each run gets the `idempotency_key`, which may
+/// be empty.
+void operate_runs(const exchange_ptr& call, const app_ptr& app, run_operation operation,
+                  const std::string& idempotency_key);
 
 }  // namespace troupe::http

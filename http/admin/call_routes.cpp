@@ -4,11 +4,13 @@
 
 #include "cluster/placement/directory/tenant_apps.hpp"
 #include "codec/group_name.hpp"
+#include "codec/session_codec.hpp"
 #include "groups/requests/local_backend.hpp"
 #include "http/access/client_replies.hpp"
 #include "http/admin/missing_group.hpp"
 #include "http/query_string.hpp"
 #include "http/wire/json_answer.hpp"
+#include "troupe/session.hpp"
 
 namespace troupe::http {
 
@@ -77,6 +79,19 @@ completion answer_as_text(const exchange_ptr& call, decltype(text_form::show_que
       });
 }
 
+/// The ID is text, because JavaScript would round such a number.
+void open_command_session(const exchange_ptr& call, const group& to, const text_form& /*form*/,
+                          const guard& /*door*/) {
+  troupe::session_options options;
+  const auto query = read_query(call->request(), options.timeout);
+  if (!query) return call->respond(query.error());
+  options.timeout = query->timeout;
+  troupe::session::open(to, options, [call](const troupe::session::opened& opened) {
+    call->respond(opened ? json_answer({{"session", std::to_string(opened->id())}})
+                         : answer_of(opened.error()));
+  });
+}
+
 void call_command(const exchange_ptr& call, const group& to, const text_form& form,
                   const guard& door) {
   propose_options options;
@@ -87,6 +102,14 @@ void call_command(const exchange_ptr& call, const group& to, const text_form& fo
   const bool is_operator = is_from_operator(*call, door);
   auto bytes = bytes_of_typed(call->request().body, form.read_command, is_operator);
   if (!bytes) return call->respond(bytes.error());
+  if (const auto text = query->values.find("session")) {
+    const auto id = parse_number(*text, 1, UINT64_MAX);
+    if (!id) return call->respond(invalid_argument("session: is not the ID of a session"));
+    // Every request is the session's first command, so the group applies only one.
+    *bytes = raft::bytes(
+        codec::encode_session({.client = *id, .sequence = 1, .acked = 1}, bytes->view()));
+    options.in_session = true;
+  }
   to.propose(std::move(*bytes), with_trace(call, options),
              answer_as_text(call, form.show_command_answer, true, is_operator));
 }
@@ -202,6 +225,7 @@ void add_call_routes(router& routes, const view_ptr& view, const guard& door,
       go(call, view->group(name), found->second, door);
     };
   };
+  routes.add("POST", "/admin/v1/groups/{group}/sessions", with_form(open_command_session));
   routes.add("POST", "/admin/v1/groups/{group}/command", with_form(call_command));
   routes.add("GET", "/admin/v1/groups/{group}/query", with_form(call_query));
   routes.add("POST", "/admin/v1/groups/{group}/query", with_form(call_query));

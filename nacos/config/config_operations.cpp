@@ -1,10 +1,13 @@
 #include "nacos/config/config_operations.hpp"
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
 
+#include "codec/feature.hpp"
 #include "http/dialect/request_guarantees.hpp"
+#include "processors/configuration.hpp"
 #include "processors/md5.hpp"
 
 namespace troupe::http {
@@ -178,6 +181,39 @@ void remove_config(config_centre& centre, const caller& by, const remove_request
   const auto of = r.is_beta ? any_beta : cfg::audience{cfg::audience_kind::tag, tag};
   centre.propose(by, cfg::encode(cfg::release_remove{r.key, of, source, centre.next_stamp()}),
                  [then = std::move(then)](const cfg::write_reply&) { then(); });
+}
+
+void remove_matching_config(config_centre& centre, const caller& by, const remove_request& r,
+                            std::string_view expected_md5, const std::function<void(bool)>& then) {
+  if (expected_md5.empty() || expected_md5.size() > cfg::md5_bytes || r.is_beta ||
+      !trimmed(r.tag).empty()) {
+    return by.refuse(invalid(std::string(if_match_header) +
+                             ": needs an MD5, and cannot be used with beta or tag"));
+  }
+  const auto self = centre.shared_from_this();
+  const auto send = [self, by, then](const std::string& command) {
+    self->propose(by, command, [then](const cfg::write_reply& done) { then(done.done); });
+  };
+  const cfg::remove plain{r.key, config_source_of(*by.call, r.user), centre.next_stamp()};
+  const std::function<void()> in_one_command =
+      [send, command = cfg::encode(cfg::remove_matching{plain, expected_md5})] { send(command); };
+  // Below level 8, a publication between the read and the command is removed too.
+  const std::function<void()> after_a_read =
+      [self, by, then, send, query = cfg::encode(cfg::get{r.key}), command = cfg::encode(plain),
+       md5 = std::string(expected_md5)] {
+        self->ask<cfg::get_reply>(by, consistency::linearizable, query, cfg::decode_get_reply,
+                                  [then, send, command, md5](const cfg::get_reply& found) {
+                                    const bool differs = found.item && found.item->md5 != md5;
+                                    differs ? then(false) : send(command);
+                                  });
+      };
+  const std::string name(processors::configuration::group_name);
+  centre.view()->status_of(name, [by, name, in_one_command, after_a_read](const node_status& node) {
+    const bool has_command = std::ranges::any_of(node.groups, [&name](const auto& one) {
+      return one.name == name && codec::supports(one.level, codec::feature::conditional_removals);
+    });
+    by.call->post(has_command ? in_one_command : after_a_read);
+  });
 }
 
 void find_config(config_centre& centre, const caller& by, const read_request& r,

@@ -25,6 +25,11 @@ void publish_config(config_centre& centre, const caller& by, const publish_reque
 void remove_config(config_centre& centre, const caller& by, const remove_request& r,
                    std::function<void()> then);
 
+/// Likewise, but `then` receives false if the configuration exists with another digest.
+void remove_matching_config(config_centre& centre, const caller& by, const remove_request& r,
+                            std::string_view expected_md5,
+                            const std::function<void(bool removed)>& then);
+
 /// Texts are valid only during the callback.
 struct read_config {
   processors::config::get_reply found;

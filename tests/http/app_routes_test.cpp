@@ -391,6 +391,55 @@ TEST_CASE("pages of dead letters from several shards have every item once, in th
   CHECK(send_to(app, "GET", "/admin/v1/apps/tower/dead-letters", "").status == 503);
 }
 
+TEST_CASE("a count of dead letters gives the ends to which a resolution is limited") {
+  const auto app = std::make_shared<scripted_app>(2);
+  app->answer_query = [](std::uint32_t shard, const durable::shard_query& query) -> result {
+    const bool is_first = std::get<durable::dead_letters_query>(query).from == 0;
+    durable::work_reply page{.next = (is_first ? 10U : 20U) + shard, .has_more = is_first};
+    auto& letter = page.items.emplace_back();
+    letter.name = is_first ? "ring" : "sing";
+    letter.dead_letter_id = 2;
+    letter.reason.code = error_code::refused;
+    letter.can_retry = shard == 0;
+    return troupe::response{raft::bytes(encode_reply(page)), {}, {}};
+  };
+  app->answer_command = [](std::uint32_t, const durable::shard_command&) -> result {
+    return troupe::response{raft::bytes(encode_reply(durable::control_reply{})), {}, {}};
+  };
+  const auto* const count = "/admin/v1/apps/tower/dead-letter-count";
+  CHECK(send_to(app, "GET", count, "name=sing").body ==
+        R"({"count":2,"can_retry":1,"until":"20.21"})");
+  for (const auto* incomplete : {"", "name=", "name=sing&type=", "nam=sing"}) {
+    CHECK(send_to(app, "GET", count, incomplete).status == 400);
+  }
+  const auto* const drop = "/admin/v1/apps/tower/drop";
+  for (const auto* wrong : {"all=true&until=20", "all=true&until=20.0", "all=true&until=20."}) {
+    CHECK(send_to(app, "POST", drop, wrong).status == 400);
+  }
+  CHECK(send_to(app, "POST", drop, "name=sing&until=20.21").status == 200);
+  REQUIRE(app->commands.size() == 2);
+  CHECK(std::get<durable::resolve_all_command>(app->commands.at(1)).until == 21);
+}
+
+TEST_CASE("an operator's command gets its idempotency key once the shards can store it") {
+  const auto level = GENERATE(codec::oldest_live_level, codec::newest_group_level);
+  const auto app = std::make_shared<scripted_app>();
+  app->answer_command = [](std::uint32_t, const durable::shard_command&) -> result {
+    return troupe::response{raft::bytes(encode_reply(durable::control_reply{})), {}, {}};
+  };
+  auto apps = source_of(app);
+  apps.level = [level] { return level; };
+  http::router routes;
+  http::add_app_routes(routes, apps);
+  const auto call = std::make_shared<direct_exchange>();
+  call->sent = {"POST", "/admin/v1/apps/tower/delete-actor", "type=bell&key=a", {}, {}, {}};
+  call->sent.headers.emplace_back("Idempotency-Key", "once");
+  routes.route(call);
+  CHECK(call->received.status == 200);
+  CHECK(std::get<durable::control_command>(app->commands.at(0)).idempotency_key ==
+        (level == codec::oldest_live_level ? "" : "once"));
+}
+
 TEST_CASE("a command whose response is too large as JSON is reported as applied") {
   const auto call = call_sing(1'000);
   CHECK(call->received.status == 500);

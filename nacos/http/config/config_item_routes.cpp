@@ -3,6 +3,7 @@
 // serves them also while there is no leader.
 #include "http/access/guard.hpp"
 #include "http/dialect/naming_parameters.hpp"
+#include "http/dialect/request_guarantees.hpp"
 #include "nacos/http/config/config_bodies.hpp"
 #include "nacos/http/config/config_handler.hpp"
 #include "nacos/http/config/config_task.hpp"
@@ -79,6 +80,12 @@ void remove_one(config_centre& centre, const exchange_ptr& call, const config_pa
   const auto key = read_config_key(p);
   if (!key) return call->respond(key.error());
   const remove_request r{*key, p.text("tag"), is_beta, p.author()};
+  if (const auto md5 = call->request().header(if_match_header)) {
+    const auto d = p.dialect();
+    return remove_matching_config(centre, caller_of(call, d), r, *md5, [call, d](bool removed) {
+      call->respond(publication_result(d, removed));
+    });
+  }
   remove_config(centre, caller_of(call, p.dialect()), r,
                 [call, done = std::move(done)] { call->respond(done); });
 }

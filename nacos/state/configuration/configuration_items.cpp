@@ -5,6 +5,8 @@
 #include <optional>
 #include <string>
 
+#include "codec/applied_level.hpp"
+#include "codec/feature.hpp"
 #include "nacos/state/configuration/configuration_answers.hpp"
 #include "nacos/state/configuration/configuration_state.hpp"
 #include "processors/md5.hpp"
@@ -23,7 +25,8 @@ constexpr std::array verbs{cfg::verb_publish,       cfg::verb_remove,
                            cfg::query_history_row,  cfg::query_history_previous,
                            cfg::verb_release,       cfg::verb_release_remove,
                            cfg::query_release,      cfg::query_ids,
-                           cfg::query_history_next, cfg::query_matches};
+                           cfg::query_history_next, cfg::query_matches,
+                           cfg::verb_remove_matching};
 
 reply written(bool done, std::uint64_t existed, std::string_view md5) {
   return reply::ok(cfg::encode(cfg::write_reply{done, existed, md5}));
@@ -48,6 +51,9 @@ std::optional<standing> look_up(const persistence::state_view& view, const cfg::
 }
 
 const stamp& stamp_of(const cfg::release& c) {
+  return c.what.stamp;
+}
+const stamp& stamp_of(const cfg::remove_matching& c) {
   return c.what.stamp;
 }
 template <class Change>
@@ -267,6 +273,18 @@ reply configuration_items::write(const cfg::remove& c, persistence::state_batch&
   if (!look_up(batch, c.key)) return malformed_state(c.key);
   const bool existed = erase(c.key, c.source, c.stamp.proposer_ms, batch);
   return written(true, existed ? 1 : 0, {});
+}
+
+reply configuration_items::write(const cfg::remove_matching& c, persistence::state_batch& batch) {
+  if (!codec::supports(codec::applied_level(), codec::feature::conditional_removals)) {
+    return operation_failed("Configuration", "the feature level has no conditional removal");
+  }
+  const auto before = look_up(batch, c.what.key);
+  if (!before) return malformed_state(c.what.key);
+  if (before->item && before->item->md5 != c.expected_md5) {
+    return written(false, 1, before->item->md5);
+  }
+  return write(c.what, batch);
 }
 
 reply configuration_items::write(const cfg::remove_ids& c, persistence::state_batch& batch) {

@@ -56,6 +56,7 @@ class configuration_items final : public configuration_part {
   reply write(const config::release& c, persistence::state_batch& batch);
   reply write(const config::release_remove& c, persistence::state_batch& batch);
   reply write(const config::remove& c, persistence::state_batch& batch);
+  reply write(const config::remove_matching& c, persistence::state_batch& batch);
   reply write(const config::remove_ids& c, persistence::state_batch& batch);
   reply release_to_some(const config::release& c, const std::optional<config::item>& everybodys,
                         persistence::state_batch& batch);

@@ -14,6 +14,8 @@ constexpr std::string_view write_verb = "WRITE";
 
 constexpr auto publish_type = config_payloads.command<publish>(verb_publish);
 constexpr auto remove_type = config_payloads.command<remove>(verb_remove);
+constexpr auto remove_matching_type =
+    config_payloads.command<remove_matching>(verb_remove_matching);
 constexpr auto remove_ids_type = config_payloads.command<remove_ids>(verb_remove_ids);
 constexpr auto history_trim_type = config_payloads.command<history_trim>(verb_history_trim);
 constexpr auto release_type = config_payloads.command<release>(verb_release);
@@ -62,6 +64,11 @@ void fields(auto& f, is<remove> auto& m) {
   f("stamp", m.stamp);
 }
 
+void fields(auto& f, is<remove_matching> auto& m) {
+  f("removal", m.what);
+  f("expected md5", m.expected_md5, as::text{md5_bytes});
+}
+
 void fields(auto& f, is<remove_ids> auto& m) {
   f("ids", m.ids, as::list{ids_max, "id"});
   f("source", m.source);
@@ -101,6 +108,10 @@ std::string encode(const remove& c) {
   return remove_type.encode(c);
 }
 
+std::string encode(const remove_matching& c) {
+  return remove_matching_type.encode(c);
+}
+
 std::string encode(const remove_ids& c) {
   return remove_ids_type.encode(c);
 }
@@ -131,7 +142,7 @@ std::string encode_record(const history_row& row) {
 
 decoded<change> decode_change(std::string_view bytes) {
   return decode_any<change>(bytes, publish_type, remove_type, remove_ids_type, history_trim_type,
-                            release_type, release_remove_type);
+                            release_type, release_remove_type, remove_matching_type);
 }
 
 decoded<write_reply> decode_write_reply(std::string_view bytes) {

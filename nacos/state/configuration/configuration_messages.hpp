@@ -96,6 +96,8 @@ constexpr std::string_view verb_history_trim = "HISTORY_TRIM";
 // From level 1 of the group on (codec/group_level.hpp).
 constexpr std::string_view verb_release = "RELEASE";
 constexpr std::string_view verb_release_remove = "RELEASE_REMOVE";  ///< idempotent
+// From level 8.
+constexpr std::string_view verb_remove_matching = "REMOVE_MATCHING";
 
 struct publish {
   item_key key;
@@ -147,6 +149,13 @@ struct remove {
   friend bool operator==(const remove&, const remove&) = default;
 };
 
+/// Does nothing if the configuration exists with another digest.
+struct remove_matching {
+  config::remove what;
+  std::string_view expected_md5;
+  friend bool operator==(const remove_matching&, const remove_matching&) = default;
+};
+
 struct remove_ids {
   std::vector<std::uint64_t> ids;
   config::source source;
@@ -161,7 +170,8 @@ struct history_trim {
   friend bool operator==(const history_trim&, const history_trim&) = default;
 };
 
-using change = std::variant<publish, remove, remove_ids, history_trim, release, release_remove>;
+using change = std::variant<publish, remove, remove_ids, history_trim, release, release_remove,
+                            remove_matching>;
 
 /// Answer to all but the trim. A digest that is not the expected one is an answer, not a refusal.
 struct write_reply {
@@ -183,6 +193,7 @@ using decoded = raft::expected<T, codec::decode_error>;
 
 std::string encode(const publish& c);
 std::string encode(const remove& c);
+std::string encode(const remove_matching& c);
 std::string encode(const remove_ids& c);
 std::string encode(const history_trim& c);
 std::string encode(const release& c);

@@ -4,6 +4,7 @@
 #include <map>
 #include <random>
 
+#include "codec/feature.hpp"
 #include "durable/shard/storage/garbage.hpp"
 #include "tests/durable/shard/test_shard.hpp"
 
@@ -46,6 +47,22 @@ TEST_CASE("from level 5, a deletion also removes the events and dead letters of 
   CHECK_FALSE(mentions(s, "alice"));
   CHECK(events_after(s, "bob", {}).events.size() == 1);
   CHECK(s.status().dead_letters.count == 1);
+}
+
+TEST_CASE("a deletion that is repeated with its idempotency key spares the next actor") {
+  test_shard s;
+  const control_command erase{actor_action::erase, {"probe", "a"}, "", "once"};
+  s.call("a", {{verb::note, "first"}});
+  const auto replied = s.apply(erase);
+  REQUIRE(replied.success);
+  s.call("a", {{verb::note, "second"}});
+  const auto notes = s.notes("a");
+  CHECK(s.apply(erase).data == replied.data);
+  CHECK(s.notes("a") == notes);
+  CHECK(s.apply(control_command{actor_action::purge, erase.actor, "", "once"}).code ==
+        error_code::invalid_argument);
+  CHECK(level_of(shard_command(erase)) == codec::level_of(codec::feature::control_keys));
+  CHECK(encode(shard_command(erase)).ends_with("\xa0\xa4once"));  // in the log: do not change
 }
 
 TEST_CASE("a deletion expires only the cursors that have missed one of its events") {

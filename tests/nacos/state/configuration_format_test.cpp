@@ -39,6 +39,9 @@ TEST_CASE("in the log: changes of configurations, do not change") {
         "91a092a169a17593cd01020201");
   CHECK(hex(cfg::encode(cfg::remove{{"t", "g", "d"}, {"i", "u"}, {258, 2, raft::node_id{1}}})) ==
         "960101a652454d4f564593a174a167a16492a169a17593cd01020201");
+  CHECK(hex(cfg::encode(cfg::remove_matching{
+            {{"t", "g", "d"}, {"i", "u"}, {258, 2, raft::node_id{1}}}, "m"})) ==
+        "970101af52454d4f56455f4d41544348494e4793a174a167a16492a169a17593cd01020201a16d");
   CHECK(hex(cfg::encode(cfg::remove_ids{{7}, {"i", "u"}, {258, 2, raft::node_id{1}}})) ==
         "960101aa52454d4f56455f494453910792a169a17593cd01020201");
   CHECK(hex(cfg::encode(cfg::history_trim{1, 258})) == "950101ac484953544f52595f5452494d01cd0102");

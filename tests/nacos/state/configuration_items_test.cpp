@@ -1,3 +1,4 @@
+#include "codec/applied_level.hpp"
 #include "tests/nacos/state/configuration_fixture.hpp"
 
 namespace configuration_items_test {
@@ -20,6 +21,17 @@ TEST_CASE("what was published last is what stands", "[configuration]") {
   CHECK(write(g, publication(app, "a=2")) == cfg::write_reply{true, 1, {}});
   CHECK(content_of(g, app) == "a=2");
   CHECK(content_of(g, {"t", "g", "app"}).empty());
+}
+
+TEST_CASE("a conditional removal spares a configuration with another digest", "[configuration]") {
+  const codec::applying_at level(codec::newest_group_level);
+  configuration_group g;
+  write(g, publication(app, "a=2"));
+  CHECK_FALSE(write(g, cfg::remove_matching{removal(app), digest("a=1")}).done);
+  CHECK(content_of(g, app) == "a=2");
+  CHECK(write(g, cfg::remove_matching{removal(app), digest("a=2")}).done);
+  CHECK(content_of(g, app).empty());
+  CHECK(write(g, cfg::remove_matching{removal(app), digest("a=2")}).done);
 }
 
 TEST_CASE("a configuration keeps its id and its creator, and what a publication leaves unsaid",
