@@ -298,6 +298,20 @@ class json_importer {
 
 struct json_too_large {};
 
+/// For a field of a run's status or steps that no schema lists. Null unless it is shown.
+const schema_type* unlisted_type(std::string_view name, const json_form& form) {
+  if (name != undone_field && !form.explains_run) return nullptr;
+  static const by_name<schema_type> types{{std::string(undone_field), {type_kind::boolean}},
+                                          {"troupe_can_retry", {type_kind::boolean}},
+                                          {"troupe_cleans_up", {type_kind::unsigned_integer, 32}},
+                                          {"troupe_error_from", {type_kind::text}},
+                                          {"troupe_parent", {type_kind::text}},
+                                          {"troupe_undoes", {type_kind::unsigned_integer, 32}},
+                                          {"troupe_work", {type_kind::text}}};
+  const auto found = types.find(name);
+  return found == types.end() ? nullptr : &found->second;
+}
+
 /// Writes all text into one buffer, and counts each byte once.
 class json_exporter {
  public:
@@ -409,8 +423,8 @@ class json_exporter {
     for (auto left = in.map(at); left > 0; --left) {
       const auto name = in.text(at.field("(name)"));
       const auto field = fields.find(name);
-      if (field == fields.end() && name == undone_field) {
-        add_member("undone", [&] { write({type_kind::boolean}, in, at.field(name)); });
+      if (const auto* unlisted = field == fields.end() ? unlisted_type(name, form_) : nullptr) {
+        add_member(name.substr(name.find('_') + 1), [&] { write(*unlisted, in, at.field(name)); });
       } else if (field == fields.end() ||
                  (field->second.is_retired && shown_ == retired_fields::none)) {
         in.skip(at.field(name));

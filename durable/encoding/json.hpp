@@ -41,6 +41,8 @@ struct json_form {
 
   int64_form wide;
   fidelity detail;
+  /// Adds the fields of a run's steps that no schema lists; see workflow/inspection.cpp.
+  bool explains_run = false;
 };
 
 /// Plain JSON has all fields that are not retired. Bytes are Base64; void, NaN and infinity are

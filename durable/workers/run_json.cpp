@@ -137,7 +137,7 @@ class record_reader {
 
   void read_step(const json_object& in, run_record& out) {
     in.allow({"kind", "step", "do", "name", "check", "shielded", "shown", "truncated", "limit",
-              "type", "key", "params", "after_ms", "at_ms", "child"});
+              "type", "key", "params", "after_ms", "at_ms", "child", "undoes", "cleans_up"});
     out.how = choice_in(in, "do", step_kind_names);
     out.name = text_in(in, "name");
     out.check = text_in(in, "check");
@@ -146,6 +146,10 @@ class record_reader {
     if (kind != step_kind::effect && in.find("limit") != nullptr) {
       in.fail("limit", "is only for an effect");
     }
+    const bool cleans_up = in.find("cleans_up") != nullptr;
+    if (cleans_up) out.flags |= record_flag::cleans_up;
+    out.ms =
+        static_cast<std::int64_t>(in.number(cleans_up ? "cleans_up" : "undoes", 1, UINT32_MAX, 0));
     if (kind == step_kind::effect) {
       out.value = text_in(in, "shown");
       if (in.flag("truncated") || out.value.size() > shown_bytes_max) {

@@ -10,11 +10,43 @@
 
 namespace troupe::durable {
 
+// A field that is added to a schema forces a new version on every app with a workflow. So those
+// with the prefix `troupe_` are in none, like undone_field. An actor or run stores the response
+// that it gets, and its SDK may reject unknown fields, so only clients get them.
+
+struct explained_step : described_step {
+  std::string work;  ///< see step_lister::work_of()
+  std::uint32_t undoes = 0;
+  std::uint32_t cleans_up = 0;
+  // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): lists the base's fields too
+  TROUPE_NAMED_FIELDS(explained_step, "troupe_explained_step", "number", number, "kind", kind,
+                      "name", name, "target", target, "due_ms", due_ms, "state", state,
+                      "started_ms", started_ms, "ended_ms", ended_ms, "arguments", arguments,
+                      "result", result, "error", error, "truncated", truncated, "troupe_work", work,
+                      "troupe_undoes", undoes, "troupe_cleans_up", cleans_up)
+};
+
+struct explained_page {
+  std::optional<std::string> input;
+  std::vector<explained_step> steps;
+  std::optional<std::uint32_t> next;
+  std::string parent;      ///< "type/key"
+  std::string error_from;  ///< likewise, of the other run whose error this one has
+  bool can_retry = false;
+  TROUPE_NAMED_FIELDS(explained_page, "troupe_explained_page", "input", input, "steps", steps,
+                      "next", next, "troupe_parent", parent, "troupe_error_from", error_from,
+                      "troupe_can_retry", can_retry)
+};
+
 namespace {
 
 /// A page must fit into a response.
 constexpr std::uint32_t shown_steps_max = 100;
-constexpr std::size_t examined_steps_max = 1000;  ///< for a status
+constexpr std::size_t examined_steps_max = 1000;  ///< for a status, or the source of an error
+
+std::string run_address_text(std::string_view type, std::string_view key) {
+  return std::string(type).append("/").append(key);
+}
 
 awaited_step identify_step(step_number number, const journal_step& recorded) {
   const auto& request = recorded.request;
@@ -24,7 +56,7 @@ awaited_step identify_step(step_number number, const journal_step& recorded) {
   shown.name = request.name;
   if (undoes_child(request)) shown.name = "undo";
   if (detaches_child(request)) shown.name = "start";
-  if (!request.type.empty()) shown.target.append(request.type).append("/").append(request.key);
+  if (!request.type.empty()) shown.target = run_address_text(request.type, request.key);
   const bool is_pausing =
       recorded.state == step_state::pending && recorded.stage == effect_stage::pausing;
   if (request.kind == step_kind::sleep || is_pausing) shown.due_ms = recorded.due_ms;
@@ -45,6 +77,27 @@ arrival end_of_wait(journal& recorded, step_number number) {
   return is_deadline ? next.ended : arrival{};
 }
 
+/// A step throws the error of a child or an awaited run unchanged, so equal texts are one error.
+/// Empty if the run's error is its own.
+std::string source_of_run_error(const run_state& state, journal& recorded) {
+  const bool is_cancelled = state.error == cancelled_error && recorded.cancellation().number != 0;
+  if (state.error.empty() || is_cancelled || recorded.totals().is_terminated) return {};
+  const auto last = recorded.totals().steps;
+  for (auto number = last; number != 0 && last - number < examined_steps_max; --number) {
+    const auto& step = recorded.step(number);
+    if (step.state != step_state::failed ||
+        (!awaits_other_run(step.request) && !may_have_started_child(recorded, number))) {
+      continue;
+    }
+    const auto text = recorded.payload_of(number);
+    const auto summary = text.substr(0, text.find('\n'));
+    if (!summary.empty() && state.error.starts_with(summary)) {
+      return run_address_text(step.request.type, step.request.key);
+    }
+  }
+  return {};
+}
+
 class step_lister {
  public:
   step_lister(const schema& described, std::string_view type, const run_state& state,
@@ -58,9 +111,9 @@ class step_lister {
     return json_text_of(&start->message, journal_.input(), is_truncated);
   }
 
-  described_step show(step_number number) {
+  explained_step show(step_number number) {
     const auto& recorded = journal_.step(number);
-    described_step shown;
+    explained_step shown;
     static_cast<awaited_step&>(shown) = identify_step(number, recorded);
     shown.started_ms = recorded.started_ms;
     auto state = recorded.has_never_run() ? step_state::abandoned : recorded.state;
@@ -89,6 +142,18 @@ class step_lister {
       shown.result = json_text_of(types.result, journal_.payload_of(number), shown.truncated);
     }
     return shown;
+  }
+
+  void explain(explained_step& shown) {
+    if (!journal_.header().has(run_mark::rules_8)) return;
+    const auto earlier = journal_.earlier_step_of(shown.number);
+    if (earlier == 0) {
+      shown.work = work_of(shown.number);
+    } else if (journal_.step(shown.number).has(record_flag::cleans_up)) {
+      shown.cleans_up = earlier;
+    } else {
+      shown.undoes = earlier;
+    }
   }
 
  private:
@@ -135,6 +200,42 @@ class step_lister {
     return std::nullopt;
   }
 
+  /// What has become of a step's work. Empty if it has done none, or if that may still change.
+  std::string_view work_of(step_number number) {
+    const auto& step = journal_.step(number);
+    // No step follows an undo or cleanup step that has not completed.
+    const auto last = journal_.totals().steps;
+    const bool is_unfinished = journal_.step(last).state != step_state::completed &&
+                               journal_.earlier_step_of(last) == number;
+    const bool is_child = step.request.kind == step_kind::child;
+    if (step.has(record_flag::undo_started)) {
+      if (is_unfinished && !journal_.step(last).has(record_flag::cleans_up)) {
+        return "undo_unfinished";
+      }
+      return is_child ? "in_child" : "undone";
+    }
+    const bool has_failed = state_.phase == run_phase::failed;
+    if (is_child && step.state != step_state::completed) {
+      return has_failed && may_have_started_child(journal_, number) ? "in_child" : "";
+    }
+    if (step.has(record_flag::cleanup_started) && !is_unfinished) return "cleaned_up";
+    return has_failed && may_have_worked(step) ? "kept" : "";
+  }
+
+  [[nodiscard]] bool may_have_worked(const journal_step& step) const {
+    const auto& request = step.request;
+    if (request.kind == step_kind::sleep || request.kind == step_kind::signal ||
+        awaits_other_run(request)) {
+      return false;
+    }
+    if (request.kind == step_kind::call) {
+      const auto* const handler = handler_in(schema_, request.type, request.name);
+      if (handler != nullptr && handler->is_query) return false;
+    }
+    if (step.state == step_state::failed) return step.has(record_flag::may_have_run);
+    return step.state != step_state::abandoned && !step.has_never_run();
+  }
+
   /// Why a pending effect has not ended.
   std::string progress_of(step_number number, const journal_step& recorded) {
     std::string text;
@@ -161,7 +262,8 @@ class step_lister {
 }  // namespace
 
 encoded_outcome list_steps(const schema& described, std::string_view type, const run_state& state,
-                           journal& recorded, std::string_view message) {
+                           journal& recorded, std::string_view message, bool is_for_client,
+                           bool can_retry) {
   const auto wanted = decode_or_fail<get_run_steps>("the message", message);
   if (wanted.from < 1 || wanted.limit < 1 || wanted.limit > shown_steps_max) {
     return raft::unexpected(error{
@@ -171,7 +273,7 @@ encoded_outcome list_steps(const schema& described, std::string_view type, const
         {}});
   }
   step_lister lister(described, type, state, recorded);
-  step_page page;
+  explained_page page;
   page.input = lister.input();
   for (auto number = wanted.from; number <= recorded.totals().steps; ++number) {
     if (page.steps.size() == wanted.limit) {
@@ -179,8 +281,15 @@ encoded_outcome list_steps(const schema& described, std::string_view type, const
       break;
     }
     page.steps.push_back(lister.show(number));
+    if (is_for_client) lister.explain(page.steps.back());
   }
-  return encode_or_fail("the response", type_of<step_page>(), &page);
+  if (is_for_client) {
+    const auto& parent = recorded.header().parent;
+    if (!parent.type.empty()) page.parent = run_address_text(parent.type, parent.key);
+    page.error_from = source_of_run_error(state, recorded);
+    page.can_retry = can_retry;
+  }
+  return encode_or_fail("the response", type_of<explained_page>(), &page);
 }
 
 run_summary summary_of(const run_state& state, journal& recorded,

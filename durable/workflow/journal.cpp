@@ -24,6 +24,12 @@ std::string check_of(std::string_view arguments) {
   return std::to_string(codec::checksum64(arguments));
 }
 
+/// It is in a field that the step has no other use for.
+step_number earlier_step_in(const run_record& step, const journal& of) {
+  if (!of.header().has(run_mark::rules_8) || step.how == as_how(step_kind::sleep)) return 0;
+  return of.form() == journal_form::indexed ? static_cast<step_number>(step.ms) : step.step;
+}
+
 }  // namespace
 
 void fail_as_damaged(std::string_view what) {
@@ -127,6 +133,12 @@ std::string_view journal::payload_of(step_number number) {
   return has_none ? std::string_view() : record_at(found.ended_at).value;
 }
 
+step_number journal::earlier_step_of(step_number number) {
+  const auto& found = step(number);
+  if (form_ != journal_form::indexed) return found.request.earlier_step;
+  return earlier_step_in(record_at(found.started_at), *this);
+}
+
 std::string_view journal::payload_of(const journal_signal& signal) {
   return form_ == journal_form::indexed ? record_at(signal.place).value : signal.payload;
 }
@@ -208,6 +220,12 @@ void journal::add_step(const run_record& record, record_place place) {
   added.started_ms = record.time_ms;
   added.due_ms = record.ms;
   added.started_at = place;
+  if (const auto earlier = earlier_step_in(record, *this); earlier != 0) {
+    added.request.earlier_step = earlier;
+    if (is_indexed) added.due_ms = 0;
+    change_step(earlier).flags |= record.has(record_flag::cleans_up) ? record_flag::cleanup_started
+                                                                     : record_flag::undo_started;
+  }
   if (is_indexed) {
     added.limit = static_cast<std::uint32_t>(record.number);
     unwritten_steps_.insert(number);

@@ -69,6 +69,9 @@ struct step_request {
   std::string_view key{};   ///< likewise, or of an effect's limit
   std::string_view arguments{};
   std::uint32_t limit = 0;  ///< of a C++ effect: how many may run at once; 0: any
+  // A replay need not repeat these; see journal::earlier_step_of().
+  step_number earlier_step = 0;
+  bool cleans_up = false;
 };
 
 /// When something reached the run.
@@ -297,6 +300,8 @@ class journal {
   [[nodiscard]] std::string_view arguments_of(step_number number);
   /// The step's result or error, or the error of a pending effect's last attempt.
   [[nodiscard]] std::string_view payload_of(step_number number);
+  /// The step that this one undoes or cleans up, or 0. Only a journal with rules 8 records it.
+  [[nodiscard]] step_number earlier_step_of(step_number number);
 
   /// An indexed journal has only those that no step has taken.
   [[nodiscard]] const std::vector<journal_signal>& signals() const { return signals_; }

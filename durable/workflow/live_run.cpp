@@ -292,7 +292,8 @@ encoded_outcome live_run::handle(const work_item& item, std::uint64_t input_hash
     return with_encoded_field(std::move(status), progress_name, load_progress(backend_));
   }
   if (item.name == "steps") {
-    return list_steps(backend_.active_schema(), run_.type, state_, journal_, item.payload);
+    return list_steps(backend_.active_schema(), run_.type, state_, journal_, item.payload,
+                      item.sender.type.empty(), can_retry());
   }
   return signal(item.name, item.payload);
 }

@@ -347,6 +347,8 @@ void live_run::check_step(const run_record& record) {
   require_rule(record.name.size() <= key_bytes_max, "a step's name has more than 256 bytes");
   require_rule(record.check.size() <= check_bytes_max, "a step's check has more than 64 bytes");
   const auto kind = static_cast<step_kind>(record.how);
+  require_rule(!has_rules_8() || kind == step_kind::sleep || std::cmp_less(record.ms, record.step),
+               "a step undoes or cleans up one that has not started");
   const auto what = describe_step(record.step, {kind, record.name, record.type, record.key});
   const bool is_message = kind == step_kind::call || kind == step_kind::send;
   const bool has_strict_runs = backend_.supports(codec::feature::strict_runs);
@@ -404,6 +406,9 @@ void live_run::start_step(run_record record) {
   record.ms = std::min(record.ms, static_cast<std::int64_t>(action_ms_max));
   const auto number = record.step;
   if (stops_everything()) record.flags |= record_flag::undo_step;
+  if (has_rules_8() && undoes_child({static_cast<step_kind>(record.how), record.name})) {
+    record.ms = undone_step_in(record.value);  // see journal::earlier_step_of()
+  }
   journal_.append(record);
   live_.unanswered.clear();
   live_.resumed_error = 0;

@@ -60,6 +60,7 @@ std::string public_step(std::string_view encoded) {
 
 std::string public_step_page(std::string_view encoded) {
   return with_changed_members(encoded, [](encoded_members& page) {
+    page.erase("troupe_parent");  // the caller may have no right to that run
     const auto found = page.find("steps");
     if (found == page.end()) return;
     auto steps = split_elements(found->second);

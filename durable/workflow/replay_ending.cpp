@@ -119,14 +119,21 @@ bool replay::is_due(const undo_step& undo) const {
 bool replay::take_undo(const undo_step& undo) {
   if (undo.is_own) {
     if (!is_due(undo)) return false;
-    await_success(start([&] { return repeat_or_start(undo.request); }));
+    auto own = undo.request;
+    own.earlier_step = undo.undone;
+    own.cleans_up = undo.is_cleanup;
+    await_success(start([&] { return repeat_or_start(own); }));
     return !undo.is_cleanup;
   }
   const auto child = journal_.step(undo.undone);  // a copy, because a new step moves the others
   if (!child.has(record_flag::held)) return false;
   const auto arguments = encode_value(undo.undone);
-  const step_request request{step_kind::child, undo_child_name, child.request.type,
-                             child.request.key, arguments};
+  const step_request request{.kind = step_kind::child,
+                             .name = undo_child_name,
+                             .type = child.request.type,
+                             .key = child.request.key,
+                             .arguments = arguments,
+                             .earlier_step = undo.undone};
   const auto asking = start([&] { return repeat_or_start(request); });
   await_success(asking);
   uses_[undo.undone - 1].is_undone = true;

@@ -424,30 +424,40 @@ void run_engine::keep_stopped_effects(std::vector<step_number>& steps) {
   });
 }
 
+std::string run_engine::reason_not_to_retry() {
+  if (state_.phase != run_phase::failed) return "it is " + state_.phase + ", not failed";
+  if (journal_.totals().is_terminated) return "it was terminated";
+  if (is_cancelled_after_end()) return "it was cancelled after it had failed";
+  const auto& header = journal_.header();
+  if (const auto& parent = header.parent; parent.id != 0) {
+    return "its parent " + std::string(parent.type) + "/" + printable(parent.key) +
+           " was told of its failure";
+  }
+  const auto is_undone = [&](auto step) { return journal_.step(step).has(record_flag::undone); };
+  if (header.has(run_mark::undone) && steps_to_repeat().empty()) {
+    return "it was undone; start another run";
+  }
+  if (header.has(run_mark::lost_work) && steps_to_repeat().empty()) {
+    return "it has cancelled its children, which cannot continue; start another run";
+  }
+  if (header.has(run_mark::undone | run_mark::left_work) &&
+      std::ranges::any_of(steps_to_repeat(), is_undone)) {
+    return "its child has undone its steps; start another run";
+  }
+  return {};
+}
+
+bool run_engine::can_retry() {
+  return reason_not_to_retry().empty() && !steps_to_repeat().empty();
+}
+
 encoded_outcome run_engine::retry() {
   const auto refuse = [&](const std::string& why) {
     return reject(name() + " cannot be retried: " + why);
   };
   if (state_.phase.empty()) return reject_finished();
-  if (state_.phase != run_phase::failed) return refuse("it is " + state_.phase + ", not failed");
-  if (journal_.totals().is_terminated) return refuse("it was terminated");
-  if (is_cancelled_after_end()) return refuse("it was cancelled after it had failed");
-  if (const auto& parent = journal_.header().parent; parent.id != 0) {
-    return refuse("its parent " + std::string(parent.type) + "/" + printable(parent.key) +
-                  " was told of its failure");
-  }
+  if (const auto why = reason_not_to_retry(); !why.empty()) return refuse(why);
   auto& header = journal_.header();
-  const auto is_undone = [&](auto step) { return journal_.step(step).has(record_flag::undone); };
-  if (header.has(run_mark::undone) && steps_to_repeat().empty()) {
-    return refuse("it was undone; start another run");
-  }
-  if (header.has(run_mark::lost_work) && steps_to_repeat().empty()) {
-    return refuse("it has cancelled its children, which cannot continue; start another run");
-  }
-  if (header.has(run_mark::undone | run_mark::left_work) &&
-      std::ranges::any_of(steps_to_repeat(), is_undone)) {
-    return refuse("its child has undone its steps; start another run");
-  }
   const auto dropped = backend_.supports(codec::feature::lossless_endings)
                            ? dropped_steps(SIZE_MAX)
                            : std::vector<step_number>();

@@ -113,6 +113,8 @@ class run_engine {
   }
   /// What `resume` would repeat if the run is stuck, or `retry` if it has failed. From level 5.
   [[nodiscard]] std::vector<step_number> steps_to_repeat();
+  /// Whether an operator's `retry` would be accepted.
+  [[nodiscard]] bool can_retry();
 
  protected:
   /// The arguments must outlive it. A subclass's constructor ends with note_timer().
@@ -293,6 +295,8 @@ class run_engine {
   [[nodiscard]] bool has_steps_to_stop();
   void finish();
   void report_to_waiters();
+  /// Empty if only the function can still prevent it.
+  [[nodiscard]] std::string reason_not_to_retry();
   encoded_outcome retry_now();
   encoded_outcome erase();
   void stop_remaining_steps();

@@ -83,7 +83,8 @@ encoded_outcome handle_child_ended(const run_call& call) {
 encoded_outcome handle_steps(const run_call& call) {
   run_store store(call);
   return list_steps(store.app.schema, call.definition.name, call.state, store.journal,
-                    call.input.message);
+                    call.input.message, store.backend.sender() == nullptr,
+                    cpp_run(store).can_retry());
 }
 
 std::string summarize_run(const run_call& call, run_summary& summary) {

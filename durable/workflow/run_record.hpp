@@ -106,6 +106,11 @@ inline constexpr std::uint32_t given_up = 1U << 29U;
 inline constexpr std::uint32_t refused = 1U << 30U;
 /// Of a worker's `resume` with `undoes`: the run is undone even if its function has returned.
 inline constexpr std::uint32_t demanded = 1U << 30U;
+/// Of a step that names an earlier one: it is a cleanup step, and not an undo step.
+inline constexpr std::uint32_t cleans_up = 1U << 24U;
+/// These two are of that earlier step, and in no record: such a step has started for it.
+inline constexpr std::uint32_t undo_started = 1U << 22U;
+inline constexpr std::uint32_t cleanup_started = 1U << 23U;
 }  // namespace record_flag
 
 std::string_view name_of(step_kind kind);

@@ -91,8 +91,10 @@ void run_store::start_step(const step_request& request, std::int64_t due_ms, boo
                     request.key.size() + request.arguments.size();
   journal.append({.kind = record_kind::step,
                   .flags = (is_shielded ? record_flag::shielded : 0) |
-                           (is_undo_step ? record_flag::undo_step : 0),
+                           (is_undo_step ? record_flag::undo_step : 0) |
+                           (request.cleans_up ? record_flag::cleans_up : 0),
                   .time_ms = backend.now_ms(),
+                  .step = request.earlier_step,
                   .how = as_how(request.kind),
                   .number = fails ? 0 : dispatch(number, request),
                   .ms = request.limit == 0 ? due_ms : request.limit,

@@ -85,9 +85,13 @@ or_refusal<durable::json_form> read_json_form(const request& r, const query_stri
   const auto wanted = query.values.find("int64").value_or("number");
   const auto detail =
       prefers(r, "exact-json") ? durable::fidelity::exact : durable::fidelity::plain;
-  if (wanted == "number") return durable::json_form(durable::int64_form::number, detail);
-  if (wanted == "string") return durable::json_form(durable::int64_form::string, detail);
-  return malformed_part(R"(int64: is neither "number" nor "string")");
+  if (wanted != "number" && wanted != "string") {
+    return malformed_part(R"(int64: is neither "number" nor "string")");
+  }
+  durable::json_form form(
+      wanted == "number" ? durable::int64_form::number : durable::int64_form::string, detail);
+  form.explains_run = prefers(r, "explain-run");
+  return form;
 }
 
 or_refusal<read_parameters> parameters_of_read(const request& r) {

@@ -2,6 +2,7 @@
 // rejections, and how a tree stops before it is undone. The test plays each run's function.
 #include <catch2/catch.hpp>
 
+#include "durable/encoding/json.hpp"
 #include "durable/workflow/messages.hpp"
 #include "tests/durable/workers/live_shard.hpp"
 
@@ -356,6 +357,39 @@ TEST_CASE("the status names a restart that has waited for an hour, and its child
   CHECK(s.status().restart_waits.count == 0);
   CHECK(s.status().restart_waits.run.empty());
   CHECK(s.error_of("a").empty());
+}
+
+TEST_CASE("a worker's undo step marks the step that it names") {
+  run_tree s;
+  const auto work = [&] {
+    json_form form;
+    form.explains_run = true;
+    const auto found = s.search({.query = actor_query{{"Flow", "a"}, "steps", "\x80"}});
+    const auto reply = decode_reply<call_reply>(found.reply).value();
+    const auto& active = s.app->schema;
+    const auto page = json::parse(
+        value_to_json(active, active.actors.at("Flow").handlers.at("steps").result, reply.value,
+                      json_output_bytes_max, form)
+            .value());
+    std::string all;
+    for (const auto& step : page.at("steps")) all += step.value("work", "-") + ' ';
+    return all;
+  };
+  s.begin("a", {running_effect(1), result_record(1), running_effect(2), result_record(2),
+                begins_undoing, stopping_step(3)});
+  SECTION("the step exists") {
+    s.play("a", {named_step(4, "effect", "refund", {{"undoes", 1}, {"shielded", true}}),
+                 attempt_record(4)});
+    CHECK(work() == "undo_unfinished - - - ");
+    s.play("a", {result_record(4), fails_undone});
+    s.restart();
+    CHECK(work() == "undone kept - - ");
+    CHECK_FALSE(flow_query(s, "a", "steps").at("steps").at(0).contains("work"));
+  }
+  SECTION("it has not started") {
+    s.append("a", named_step(4, "effect", "refund", {{"undoes", 4}}));
+    CHECK(s.phase("a") == "stuck");
+  }
 }
 
 TEST_CASE("a held child counts as unfinished until its parent has ended") {

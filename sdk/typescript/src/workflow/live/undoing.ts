@@ -250,7 +250,9 @@ export class Undoing {
       if (entry?.outcome?.state === "completed") this.execution.decode(undone);
       if (this.execution.ending) return;
       this.hasUndone ||= this.isFailing && !isCleanup;
-      this.start(plan).undoes = { step: undone, index };
+      const link = entry && this.execution.hasRules8
+        ? `,"${isCleanup ? "cleans_up" : "undoes"}":${entry.number}` : "";
+      this.start({ ...plan, members: plan.members + link }).undoes = { step: undone, index };
     }
   }
 

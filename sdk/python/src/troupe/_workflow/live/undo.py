@@ -77,14 +77,17 @@ def prepare(function: Owner, step: LiveStep[Any], request: UndoRequest) -> Undo:
     has_started = step._entry.number > 0  # A cancellation may have refused it.
     if function.has_rules_8 and has_started and (undone["do"], kind) == ("child", "undo"):
         function.end_stuck("a child undoes itself; move this undo step into the child")
+    link: Record = {}
+    if function.has_rules_8 and has_started:
+        link["cleans_up" if kind == "cleanup" else "undoes"] = step._entry.number
     if isinstance(action, type) and hasattr(action, "__troupe_type__"):
         command = Command.of("call", function.workflow._app, action, *args, **kwargs)
         if command.is_read:
             raise TypeError(f"{command.name} is a query, which cannot undo a step")
-        call = records.command(command)
+        call = records.command(command) | link
         return Undo(step, lambda: function.start_command(command, call), kind == "cleanup")
     effect = Effect.of(action, args, kwargs, step._undo_options or {})
-    record = records.effect(f"{kind} {undone['name']}", effect)
+    record = records.effect(f"{kind} {undone['name']}", effect) | link
     plan = function.plan_undo(record, effect)
 
     def start() -> LiveStep[Any]:
