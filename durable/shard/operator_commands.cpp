@@ -165,6 +165,10 @@ reply entry_run::operator()(const control_command& control) {
       done.count = 1;
       break;
     case actor_action::cancel_timer: {
+      if (is_run && w_.supports(codec::feature::workflow_rules)) {
+        return failed_reply(error_code::invalid_argument,
+                            "timer: a run would never wake without it; cancel the run instead");
+      }
       const auto timer = find_timer(w_.batch, actor, control.timer);
       if (!timer) return failed_reply(error_code::invalid_argument, "timer: does not exist");
       remove_timer(w_, *timer);
@@ -218,7 +222,7 @@ reply entry_run::operator()(const resolve_command& resolve) {
   if (!letter) return failed_reply(error_code::invalid_argument, name + " does not exist");
   if (resolve.retry && !letter->can_retry) {
     return failed_reply(error_code::invalid_argument,
-                        name + " can only be dropped: its sender has already received the error");
+                        name + " can only be dropped: its sender or its run has moved on");
   }
   begin_writing();
   auto full = resolve_letter(*std::move(letter), resolve.retry);
