@@ -7,9 +7,10 @@ import { session } from "./session.js";
  * | null, evidence: string, remedy: string, commands: {command: string}[], groups?: string[],
  * actor?: string}} Finding
  */
+/** @typedef {{auth: boolean, auth_clients: boolean, tls_mode: string}} Protection */
 /**
  * @typedef {{id: number, state: string, version: string | null, commit: string | null, zone?:
- * string}} Member
+ * string, protection?: Protection | null}} Member
  */
 /** @typedef {{status: string, findings: Finding[], nodes: Member[]}} Verdict */
 

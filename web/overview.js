@@ -7,24 +7,30 @@ import { cluster } from "./api.js";
  */
 /** @typedef {Counts & {name: string}} NamedCounts of a kind or an app */
 /**
+ * @typedef {{size_max?: number | null, size?: number, size_exact?: boolean, write_rate_max?: number
+ * | null, write_rate?: number}} Quota
+ */
+/**
  * @typedef {{name: string, kind?: string, app?: string, leader: number | null, voters: number[],
  * learners?: number[], out_of_service?: number[], arriving?: number[], leaving?: number[], move?:
- * string, leaderless?: boolean, bytes: number, writes_per_second: number | null}} GroupRow
+ * string, leaderless?: boolean, bytes: number, writes_per_second: number | null, catching_up?:
+ * number[], quota?: Quota}} GroupRow
  */
 /**
  * @typedef {{id: number, state: string, zone: string, weight: number, joining: boolean, draining:
  * boolean, lost: boolean, replicas: number, leaders: number, arriving: number, leaving: number,
- * bytes: number, disk_bytes: number | null, disk_free_bytes: number | null}} NodeShare
+ * bytes: number, disk_bytes: number | null, disk_free_bytes: number | null, catching_up: number,
+ * entries_behind: number | null}} NodeShare
  */
 /** @typedef {{reason: string, node: number | null, count: number, groups: string[]}} Wait */
 /**
  * @typedef {{placement: string, replicas: number, current: boolean, total: Counts, kinds:
  * NamedCounts[], apps: NamedCounts[], waits: Wait[], nodes: NodeShare[], matching: number, groups:
- * GroupRow[], largest: GroupRow[], busiest: GroupRow[]}} Overview
+ * GroupRow[], largest: GroupRow[], busiest: GroupRow[], fullest: GroupRow[]}} Overview
  */
 /**
- * @typedef {{of?: string, contains?: string, only?: string, offset?: number, limit: number}}
- * Selection
+ * @typedef {{of?: string, name?: string, contains?: string, only?: string, offset?: number, limit:
+ * number}} Selection
  */
 
 /**

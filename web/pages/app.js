@@ -5,6 +5,7 @@ import { apps } from "../api.js";
 import { confirm } from "../dialog.js";
 import { graphCards } from "../graph.js";
 import { t } from "../language.js";
+import { loadOverview } from "../overview.js";
 import { button, card, date, h, long, notice, number, place, replace, table } from "../page.js";
 import { session } from "../session.js";
 import { actorList } from "./actor_list.js";
@@ -13,6 +14,10 @@ import { tenantList } from "./app_tenants.js";
 import { workerCards, workersSection } from "./app_workers.js";
 import { actorLink, pausedCount, scopeName, workName } from "./apps.js";
 import { filtersOf } from "./filters.js";
+import { groupsIn } from "./findings.js";
+import { topGroupsOf, topGroupsSection } from "./group_lists.js";
+import { useOf } from "./group_use.js";
+import { loadReplicas, viewOf } from "./group_view.js";
 import { listApps, reshardingNotice } from "./resharding.js";
 import { runCounter, workflowsTable } from "./runs.js";
 import { timesSwitch, valueCell } from "./values.js";
@@ -122,6 +127,15 @@ function letterRow(app, letter, refresh) {
 }
 
 /**
+ * The quota and the channels of a tenant. Null if no node reports its group.
+ * @param {string} name of that group
+ */
+async function loadUse(name) {
+  const group = viewOf(0, undefined, await loadReplicas(name))?.group;
+  return group ? { quota: group.quota, channels: group.channels } : null;
+}
+
+/**
  * @param {string[]} parts
  * @param {import("../page.js").Context} context
  * @returns {import("../page.js").Page}
@@ -160,16 +174,23 @@ export function appPage([name = ""], context) {
       const [found, counts] = await Promise.all([list.load(), countRuns(workflows)]);
       return { workflows, found, counts };
     }
-    const [all, activity] = await Promise.all([listApps(tenant), loadActivity()]);
+    const [all, activity, use] = await Promise.all([
+      listApps(tenant),
+      loadActivity(),
+      tenant && loadUse(scopeName(scope)),
+    ]);
     const app = all.find((each) => each.name === name);
     if (!app) return { isUnknown: true };
-    if ("tenant_count" in app) return { app, workflows: [], tenants: await tenants.load() };
+    if ("tenant_count" in app) {
+      const top = loadOverview({ of: name, limit: 0 }).then(topGroupsOf, () => null);
+      return { app, workflows: [], tenants: await tenants.load(), top: await top };
+    }
     const mayNotRespond = app.problem || app.resharding;
     if (!mayNotRespond && described?.types.size !== app.types.length) {
       described = await apps.describe(name);
     }
     list.setTypes(app.types, described?.types ?? new Map());
-    if (mayNotRespond) return { app, workflows: [] };
+    if (mayNotRespond) return { app, use, workflows: [] };
     const workflows = app.types.filter(list.isWorkflow);
     const [found, counts, letters, effects, paused] = await Promise.all([
       list.load(),
@@ -178,7 +199,8 @@ export function appPage([name = ""], context) {
       app.effects > 0 && apps.effects(scope, query.get("effects") || "0", PAGE_SIZE),
       pausedCount(app) > 0 && apps.paused(scope, PAGE_SIZE),
     ]);
-    return { app, workflows, found, counts, letters, effects, paused, missing: activity?.missing };
+    const missing = activity?.missing;
+    return { app, use, workflows, found, counts, letters, effects, paused, missing };
   };
 
   /** @param {{items: any[], next: any}} letters */
@@ -199,7 +221,8 @@ export function appPage([name = ""], context) {
   ];
 
   /** @param {any} data */
-  const sections = ({ app, workflows, counts, letters, effects, paused }) => [
+  const sections = ({ app, top, workflows, counts, letters, effects, paused }) => [
+    top && topGroupsSection(top),
     workflows.length > 0 && [
       h("h2", {}, t("workflows")),
       workflowsTable(name, workflows, counts, tenant),
@@ -240,15 +263,17 @@ export function appPage([name = ""], context) {
       list.element,
       belowList,
     ],
-    concerns: ({ app, group }) =>
-      tenant ? group === scopeName(scope) : app === name || group?.split(":")[0] === name,
+    concerns: (finding) =>
+      tenant
+        ? groupsIn(finding).includes(scopeName(scope))
+        : finding.app === name || groupsIn(finding).some((group) => group.split(":")[0] === name),
     load,
     show: (data) => {
       list.show(data.found);
       tenants.show(data.tenants);
       replace(belowList, !data.isUnknown && sections(data));
       if (data.isUnknown) return notice(t(tenant ? "tenant.unknown" : "app.unknown"), true);
-      return data.app && statusOf(data.app, hasRuns(data), refresh);
+      return [data.app && statusOf(data.app, hasRuns(data), refresh), data.use && useOf(data.use)];
     },
   };
 }

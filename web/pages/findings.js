@@ -77,8 +77,12 @@ function placesInApp({ kind, actor }, app) {
 }
 
 /** @param {Finding} finding */
+export const groupsIn = ({ group, groups }) => groups ?? (group ? [group] : []);
+
+/** @param {Finding} finding */
 function affectedBy(finding) {
-  const { kind, node, group, app, groups = group ? [group] : [] } = finding;
+  const { kind, node, app } = finding;
+  const groups = groupsIn(finding);
   const places = app ? placesInApp(finding, app) : [];
   for (const name of groups.slice(0, GROUPS_MAX)) {
     places.push([linkTo("group", [name]), t("finding.group", { group: name })]);

@@ -1,21 +1,25 @@
-// One Raft group as its leader sees it: each member's progress, leadership transfer, and the last
-// changes of leader.
+// One Raft group as its leader sees it: its quota and channels, each member's progress, leadership
+// transfer, and the last changes of leader.
 import { linkTo } from "../address.js";
 import { cluster, Rejection } from "../api.js";
-import { ask } from "../dialog.js";
 import { graphCards } from "../graph.js";
 import { t } from "../language.js";
 import { knownKinds, loadOverview } from "../overview.js";
-import { button, card, date, duration, h, long, notice, number, table, tag } from "../page.js";
-import { healthTag, nodeState } from "./findings.js";
+import { card, date, duration, h, long, notice, number, table, tag } from "../page.js";
+import { groupsIn, healthTag, nodeState } from "./findings.js";
 import { callsOf } from "./group_calls.js";
 import { graphsOf, record } from "./group_graphs.js";
-import { canBecomeLeader, isUnresponsive, leaderChangesOf, viewOf } from "./group_view.js";
+import { transfersOf } from "./group_transfer.js";
+import { useOf } from "./group_use.js";
+import {
+  canBecomeLeader,
+  isUnresponsive,
+  leaderChangesOf,
+  loadReplicas,
+  viewOf,
+} from "./group_view.js";
 
 /** @typedef {import("./group_view.js").GroupView} GroupView */
-
-/** The server waits a second for a node that hangs. */
-const ACTIVITY_TIMEOUT_MS = 5000;
 
 /**
  * A follower's progress as its leader reports it, or else a replica's own role.
@@ -31,25 +35,6 @@ const STATES = new Map([
 ]);
 
 /**
- * @param {string} name
- * @param {number} id
- * @param {() => void} refresh
- */
-const transferButton = (name, id, refresh) =>
-  button(
-    t("transfer"),
-    () =>
-      ask({
-        title: t("transfer.title", { group: name, id }),
-        body: h("p", {}, t("transfer.why")),
-        action: t("transfer.do"),
-        done: t("transfer.begun", { id }),
-        act: () => cluster.transfer(name, id),
-      }).then(refresh),
-    { key: `transfer ${id}` },
-  );
-
-/**
  * @param {GroupView} view
  * @param {any} member
  */
@@ -63,9 +48,9 @@ function stateOf(view, { id, state }) {
 /**
  * @param {GroupView} view
  * @param {any} member
- * @param {() => void} refresh
+ * @param {(id: number) => HTMLElement} transferButton
  */
-function memberRow(view, member, refresh) {
+function memberRow(view, member, transferButton) {
   const { group } = view;
   // A new leader reports 0 for a member that has not responded to it.
   const known = member.match > 0 || (member.match === 0 && !isUnresponsive(view, member.id));
@@ -78,7 +63,7 @@ function memberRow(view, member, refresh) {
       member.voter ? t("voter") : t("learner"),
       known ? number(member.match) : "–",
       known ? number(Math.max(0, group.last - member.match)) : "–",
-      canBecomeLeader(view, member) && transferButton(group.name, member.id, refresh),
+      canBecomeLeader(view, member) && transferButton(member.id),
     ],
   };
 }
@@ -145,26 +130,38 @@ async function findReplica(name) {
  */
 async function findElsewhere(name) {
   const [overview, nodes] = await Promise.all([
-    loadOverview({ of: name.split(":")[0], contains: name, limit: 1 }),
+    loadOverview({ of: name.split(":")[0], name, limit: 1 }),
     cluster.nodes(),
   ]);
   const [group] = overview.groups;
   if (group?.name !== name) return null;
-  return { holders: nodes.filter(({ id }) => group.voters.includes(id)), leader: group.leader };
+  const holders = group.voters.map((id) => ({
+    id,
+    address: nodes.find((node) => node.id === id)?.address,
+    state: overview.nodes.find((node) => node.id === id)?.state,
+  }));
+  return { holders, leader: group.leader };
 }
 
 /**
+ * Links only to the nodes that are up.
  * @param {string} name
- * @param {{holders: {id: number, address: string}[], leader: number | null}} group
+ * @param {{holders: {id: number, address?: string, state?: string}[], leader: number | null}} group
  */
 const holdersTable = (name, { holders, leader }) => [
-  notice(t("group.elsewhere")),
+  holders.some(({ state }) => state === "up")
+    ? notice(t("group.elsewhere"))
+    : notice(t("group.unreachable"), true),
   table(
     t("members"),
-    [t("node.head"), t("role")],
-    holders.map(({ id, address }) => ({
+    [t("state"), t("node.head"), t("role")],
+    holders.map(({ id, address, state }) => ({
+      class: state === "down" && "bad",
       cells: [
-        h("a", { href: `//${address}/console/${linkTo("group", [name])}` }, t("node", { id })),
+        healthTag(state),
+        state === "up" && address
+          ? h("a", { href: `//${address}/console/${linkTo("group", [name])}` }, t("node", { id }))
+          : t("node", { id }),
         id === leader ? tag("good", t("leader")) : t("voter"),
       ],
     })),
@@ -179,19 +176,20 @@ const holdersTable = (name, { holders, leader }) => [
  */
 export function groupPage([name], { refresh }) {
   const calls = callsOf(name);
+  const transfers = transfersOf(name, refresh);
   const crumbs = h("p", { class: "crumbs" }, h("a", { href: linkTo("groups") }, t("groups")));
   /** @type {number | undefined} */
   let self;
   return {
     title: name,
     frame: () => [crumbs, h("h1", {}, name), calls.element],
-    concerns: (finding) => (finding.groups ?? [finding.group]).includes(name),
+    concerns: (finding) => groupsIn(finding).includes(name),
     isSecondary: ({ group, groups = [] }) => group !== name || groups.length > 1,
     load: async () => {
       self ??= Number((await cluster.node()).id);
       const [{ local, absence }, activity] = await Promise.all([
         findReplica(name),
-        cluster.activity(AbortSignal.timeout(ACTIVITY_TIMEOUT_MS), name).catch(() => null),
+        loadReplicas(name),
       ]);
       if (absence?.code === "unknown_group") {
         calls.hide();
@@ -225,6 +223,8 @@ export function groupPage([name], { refresh }) {
       const graphs = graphsOf(name);
       return [
         sourceNote(view),
+        transfers.note(view),
+        useOf(group),
         table(
           t("members"),
           [
@@ -236,7 +236,7 @@ export function groupPage([name], { refresh }) {
             `#${t("member.behind")}`,
             t("actions"),
           ],
-          group.members.map((/** @type {any} */ member) => memberRow(view, member, refresh)),
+          group.members.map((/** @type {any} */ each) => memberRow(view, each, transfers.button)),
           t("groups.none"),
         ),
         h("h2", {}, t("leaderChanges")),
@@ -251,6 +251,7 @@ export function groupPage([name], { refresh }) {
           card(t("group.applied"), number(group.applied)),
           card(t("group.last"), number(group.last)),
           card(t("group.pending"), number(group.pending)),
+          group.channels && card(t("channels.queued"), number(group.channels.queued)),
           versionCard(version),
           card(t("group.exceptions"), number(exceptions), exceptions > 0),
         ),

@@ -1,5 +1,5 @@
 // For a group whose processor accepts text: its state, and a field for commands and queries.
-import { cluster } from "../api.js";
+import { cluster, kinds } from "../api.js";
 import { t } from "../language.js";
 import { h, wordsOf } from "../page.js";
 import { onSubmit } from "../submit.js";
@@ -17,6 +17,25 @@ export function callsOf(name) {
   /** @type {{help: string, state_query: string | null} | null | undefined} */
   let form;
   let isAsking = false;
+  let isIdentifying = false;
+  /** @type {string | undefined} of the kind's group that has sent the response */
+  let exactName;
+
+  const forget = () => {
+    exactName = undefined;
+    answer.replaceChildren();
+    outcome.replaceChildren();
+  };
+  /** A group may be removed and created again between two refreshes. */
+  const forgetIfReplaced = async () => {
+    // Without a quorum in the directory the request waits, and must not hold up the state.
+    if (isIdentifying) return;
+    isIdentifying = true;
+    const now = await kinds.exactName(name).catch(() => exactName);
+    isIdentifying = false;
+    if (exactName && now !== exactName) forget();
+    exactName = now;
+  };
 
   const refresh = async () => {
     if (isAsking) return;
@@ -28,6 +47,7 @@ export function callsOf(name) {
       if (form === null) return;
       element.hidden = false;
       help.textContent = form.help;
+      if (owner !== name) forgetIfReplaced();
       if (form.state_query === null) return;
       // A linearizable read would keep the group from quiescing.
       const now = await cluster.query(name, form.state_query, "local");
@@ -79,6 +99,8 @@ export function callsOf(name) {
   );
   const hide = () => {
     element.hidden = true;
+    state.replaceChildren();
+    forget();
   };
   return { element, refresh, hide };
 }

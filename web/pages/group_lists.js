@@ -1,7 +1,8 @@
-// Shows the parts of the overview that several pages share: counts, kinds and rows of groups.
+// Shows the parts of the overview that several pages share: counts, kinds, rows and rankings.
 import { linkTo } from "../address.js";
 import { t } from "../language.js";
 import { bytes, card, h, long, number, table, tag } from "../page.js";
+import { quotaText } from "./group_use.js";
 
 /** @typedef {import("../overview.js").GroupRow} GroupRow */
 
@@ -76,27 +77,34 @@ function leaderOf({ leader, leaderless }) {
 }
 
 /** @param {GroupRow} group */
-const votersOf = ({ voters, out_of_service: failed = [], arriving = [] }) =>
-  h(
+function votersOf({ voters, out_of_service: failed, arriving = [], catching_up: behind }) {
+  /** @param {number} id */
+  const voter = (id) => {
+    if (failed?.includes(id)) {
+      return h("s", { class: "replica fails", title: t("replica.fails") }, id);
+    }
+    return behind?.includes(id)
+      ? h("span", { class: "replica behind", title: t("member.probed") }, id)
+      : h("span", { class: "replica" }, id);
+  };
+  return h(
     "div",
     { class: "chips" },
-    voters.map((id) =>
-      failed.includes(id)
-        ? h("s", { class: "replica fails", title: t("replica.fails") }, id)
-        : h("span", { class: "replica" }, id),
-    ),
+    voters.map(voter),
     arriving.map((id) =>
       h("span", { class: "replica arrives", title: t("replica.arrives") }, `+${id}`),
     ),
   );
+}
 
 /**
  * @param {GroupRow[]} groups
  * @param {string} empty
  * @param {(name: string) => import("../page.js").Child} [actionsOf]
  */
-export const groupsTable = (groups, empty, actionsOf) =>
-  table(
+export function groupsTable(groups, empty, actionsOf) {
+  const hasQuotas = groups.some((group) => group.quota);
+  return table(
     t("groups"),
     [
       t("group.name"),
@@ -104,6 +112,7 @@ export const groupsTable = (groups, empty, actionsOf) =>
       t("group.voters"),
       `#${t("size")}`,
       `#${t("graph.writes")}`,
+      ...(hasQuotas ? [t("quota")] : []),
       ...(actionsOf ? [t("actions")] : []),
     ],
     groups.map((group) => ({
@@ -113,8 +122,40 @@ export const groupsTable = (groups, empty, actionsOf) =>
         votersOf(group),
         bytes(group.bytes),
         rate(group.writes_per_second),
+        ...(hasQuotas ? [quotaText(group.quota)] : []),
         ...(actionsOf ? [actionsOf(group.name)] : []),
       ],
     })),
     empty,
   );
+}
+
+/**
+ * Of each ranking, the first group.
+ * @typedef {{busiest?: GroupRow, largest?: GroupRow, fullest?: GroupRow}} TopGroups
+ */
+
+/**
+ * @param {import("../overview.js").Overview} overview
+ * @returns {TopGroups}
+ */
+export const topGroupsOf = ({ busiest, largest, fullest }) => ({
+  busiest: busiest[0],
+  largest: largest[0],
+  fullest: fullest[0],
+});
+
+/** @param {TopGroups} top */
+export function topGroupsSection({ busiest, largest, fullest }) {
+  const rows = [
+    busiest && [t("top.busiest"), groupLink(busiest.name), rate(busiest.writes_per_second)],
+    largest && [t("top.largest"), groupLink(largest.name), bytes(largest.bytes)],
+    fullest && [t("kind.fullest"), groupLink(fullest.name), quotaText(fullest.quota)],
+  ].flatMap((cells) => (cells ? [{ cells }] : []));
+  return (
+    rows.length > 0 && [
+      h("h2", {}, t("top")),
+      table(t("top"), [t("top.measure"), t("group.name"), `#${t("value")}`], rows, ""),
+    ]
+  );
+}

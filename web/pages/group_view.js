@@ -1,5 +1,6 @@
 // Combines the nodes' reports of one Raft group: the leader's view, the state of each member, and
 // the last changes of leader. Independent of how they are shown.
+import { cluster } from "../api.js";
 import { nodeState } from "./findings.js";
 
 /**
@@ -15,11 +16,20 @@ import { nodeState } from "./findings.js";
  */
 
 const CHANGES_MAX = 10;
+/** The server waits a second for a node that hangs. */
+const ACTIVITY_TIMEOUT_MS = 5000;
+
+/**
+ * The activity with each node's replica of the group, or null if the request fails.
+ * @param {string} name
+ */
+export const loadReplicas = (name) =>
+  cluster.activity(AbortSignal.timeout(ACTIVITY_TIMEOUT_MS), name).catch(() => null);
 
 /**
  * Null if no node reports the group.
- * @param {number} self the node that serves the console
- * @param {any} local its replica, if it has one
+ * @param {number} self the node whose view is preferred if no leader has reported
+ * @param {any} local its replica, if that is known apart from the activity
  * @param {import("../activity.js").Activity | null} activity
  * @returns {GroupView | null}
  */

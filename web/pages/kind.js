@@ -1,4 +1,4 @@
-// One kind: its groups by page, the largest and busiest ones, and buttons to create and remove one.
+// One kind: its groups by page, those that use the most, and buttons to create and remove one.
 import { linkTo } from "../address.js";
 import { kinds } from "../api.js";
 import { ask, confirm, field } from "../dialog.js";
@@ -6,7 +6,9 @@ import { t } from "../language.js";
 import { loadOverview } from "../overview.js";
 import { button, bytes, card, h, notice, pager, table } from "../page.js";
 import { filtersOf } from "./filters.js";
+import { groupsIn } from "./findings.js";
 import { conditions, countCards, groupLink, groupsTable, rate } from "./group_lists.js";
+import { quotaText } from "./group_use.js";
 
 /** @typedef {import("../overview.js").GroupRow} GroupRow */
 
@@ -44,7 +46,7 @@ async function remove(name) {
  * @param {string} title
  * @param {string} measure
  * @param {GroupRow[]} groups
- * @param {(group: GroupRow) => string} valueOf
+ * @param {(group: GroupRow) => import("../page.js").Child} valueOf
  * @param {string} empty
  */
 const ranking = (title, measure, groups, valueOf, empty) =>
@@ -56,7 +58,9 @@ const ranking = (title, measure, groups, valueOf, empty) =>
   );
 
 /** @param {import("../overview.js").Overview} overview */
-const rankings = ({ busiest, largest }) => [
+const rankings = ({ busiest, largest, fullest }) => [
+  fullest.length > 0 &&
+    ranking(t("kind.fullest"), t("quota"), fullest, (group) => quotaText(group.quota), ""),
   ranking(
     t("kind.busiest"),
     t("graph.writes"),
@@ -120,7 +124,8 @@ export function kindPage([kind = ""], context) {
         h("a", { class: "button quiet", href: linkTo("map", [], { of: kind }) }, t("map.show")),
       ),
     ],
-    concerns: ({ app, group }) => app === kind || Boolean(group?.startsWith(`${kind}:`)),
+    concerns: (finding) =>
+      finding.app === kind || groupsIn(finding).some((group) => group.startsWith(`${kind}:`)),
     isSecondary: () => true,
     load: () =>
       loadOverview({

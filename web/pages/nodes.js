@@ -8,6 +8,7 @@ import { ago, bytes, card, date, h, long, number, place, table } from "../page.j
 import { changesOf } from "./changes.js";
 import { healthTag, nodeState } from "./findings.js";
 import { metricValue, writeGraphs } from "./metrics.js";
+import { catchingUpNotices, protectionTags } from "./node_notes.js";
 
 /** @type {[string, import("../language.js").TextKey, (value: number) => string][]} */
 const METRICS = [
@@ -90,12 +91,14 @@ export function nodesPage() {
             uptime: uptime && ago(0, uptime),
           };
         }),
+        shares: overview.nodes.filter((node) => node.catching_up > 0),
         memory: bytes(room.memory_bytes),
         disk: freeSpace(room),
         values: METRICS.map(([name]) => metricValue(metrics, name)),
       };
     },
     show: (data) => [
+      catchingUpNotices(data.shares),
       table(
         t("nodes"),
         [
@@ -113,6 +116,7 @@ export function nodesPage() {
         "",
       ),
       data.nodes.length > 1 && h("p", { class: "dim" }, t("nodes.others")),
+      protectionTags(),
       h("h2", {}, t("node.metrics", { id: data.own, version: data.version })),
       h(
         "div",

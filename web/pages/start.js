@@ -21,7 +21,14 @@ import { appLink, stateTag } from "./apps.js";
 import { changesList, recentChanges } from "./changes.js";
 import { healthTag } from "./findings.js";
 import { curlPost, firstApp, firstConfiguration, firstService, tokenHint } from "./first_steps.js";
-import { countCards, groupsTable, kindsSection } from "./group_lists.js";
+import {
+  countCards,
+  groupsTable,
+  kindsSection,
+  topGroupsOf,
+  topGroupsSection,
+} from "./group_lists.js";
+import { catchingUpNotices, protectionTags } from "./node_notes.js";
 import { listApps } from "./resharding.js";
 import { servicesTable } from "./services.js";
 
@@ -39,7 +46,7 @@ const nodeChip = ({ id, state, version }) =>
     state === "up" ? h("span", { class: "dim" }, version ?? t("unknown")) : healthTag(state),
   );
 
-/** The verdict, and the nodes by zone. */
+/** The verdict, the nodes by zone, and their protection. */
 function healthSummary() {
   const { status, nodes } = health.verdict;
   const count = nodes.filter((node) => node.state === "up").length;
@@ -66,6 +73,7 @@ function healthSummary() {
       ),
     ),
     h("div", { class: "placed" }, zones.map(zoneOf)),
+    protectionTags(),
   );
 }
 
@@ -75,6 +83,7 @@ function healthSummary() {
  */
 const groupsSummary = ({ total, nodes, current }) => [
   h("div", { class: "cards" }, countCards(total)),
+  catchingUpNotices(nodes),
   current &&
     nodes.some(({ state }) => state === "down") &&
     total.missing_replica + total.leaderless === 0 &&
@@ -169,7 +178,7 @@ const servicesSection = (namespace, nacos) => [
  * @param {string} namespace
  * @param {any} data
  */
-const administratorsView = (namespace, { all, kinds, own, hasCalls, changes, nacos }) => [
+const administratorsView = (namespace, { all, kinds, top, own, hasCalls, changes, nacos }) => [
   h("h2", {}, t("start.activity")),
   graphCards([
     ...writeGraphsOfCluster,
@@ -184,6 +193,7 @@ const administratorsView = (namespace, { all, kinds, own, hasCalls, changes, nac
       "section",
       {},
       kindsSection(kinds),
+      top && topGroupsSection(top),
       own.length > 0 && [h("h2", {}, t("start.processors")), groupsTable(own, "")],
       (all.length > 0 || kinds.length + own.length === 0) && [
         h("h2", {}, t(all.length > 0 ? "start.apps" : "start.firstApp")),
@@ -239,6 +249,7 @@ export function startPage(_, { namespace }) {
     ]);
     return {
       kinds: overview?.kinds ?? [],
+      top: overview && overview.kinds.length > 0 && topGroupsOf(overview),
       own: (overview?.groups ?? []).filter(
         ({ name, kind, app }) => !kind && !app && !BUILT_IN_GROUP.test(name),
       ),

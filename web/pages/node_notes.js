@@ -1,0 +1,68 @@
+// Shows two things about the nodes that several pages share: which are catching up, and how they
+// are protected.
+import { health } from "../health.js";
+import { t } from "../language.js";
+import { h, number, tag } from "../page.js";
+
+/** @typedef {[string, import("../language.js").TextKey]} Look */
+
+/** @type {Record<string, Look>} by --tls-mode */
+const TLS = {
+  off: ["warn", "protection.noTls"],
+  accept: ["warn", "protection.tlsOptional"],
+  dial: ["warn", "protection.tlsOptional"],
+  nodes: ["warn", "protection.tlsNodes"],
+  all: ["good", "protection.tls"],
+};
+
+/**
+ * @param {import("../health.js").Protection} protection
+ * @returns {Look}
+ */
+function authentication({ auth, auth_clients: checksClients }) {
+  if (!auth) return ["warn", "protection.noAuth"];
+  return checksClients ? ["good", "protection.auth"] : ["warn", "protection.authHttp"];
+}
+
+/** A tag names its nodes, unless every node has reported the same setting. */
+export function protectionTags() {
+  const { nodes } = health.verdict;
+  /** @param {(protection: import("../health.js").Protection) => Look | undefined} lookOf */
+  const tagsOf = (lookOf) => {
+    const known = nodes.flatMap(({ id, protection }) => {
+      const look = protection && lookOf(protection);
+      return look ? [{ id, look: look[0], text: t(look[1]) }] : [];
+    });
+    return [...Map.groupBy(known, ({ text }) => text)].map(([text, same]) => {
+      const names = same.map(({ id }) => t("node", { id })).join(", ");
+      const isEverywhere = same.length === nodes.length;
+      return tag(same[0].look, isEverywhere ? text : t("protection.on", { text, nodes: names }));
+    });
+  };
+  const tags = [...tagsOf(authentication), ...tagsOf(({ tls_mode: mode }) => TLS[mode])];
+  return (
+    tags.length > 0 &&
+    h(
+      "div",
+      { class: "protection" },
+      h("div", { class: "dim" }, t("protection")),
+      h("div", { class: "chips" }, tags),
+    )
+  );
+}
+
+/** @param {import("../overview.js").NodeShare} node */
+function catchingUpNotice({ id, replicas, arriving, catching_up: count, entries_behind: entries }) {
+  const all = replicas + arriving;
+  return h(
+    "p",
+    { class: "notice busy catching-up" },
+    t("catchingUp", { id, count: number(count), all: number(all) }),
+    entries !== null && [" ", t("catchingUp.entries", { count: number(entries) })],
+    h("progress", { max: all, value: all - count, "aria-hidden": "true" }),
+  );
+}
+
+/** @param {import("../overview.js").NodeShare[]} nodes */
+export const catchingUpNotices = (nodes) =>
+  nodes.filter((node) => node.catching_up > 0).map(catchingUpNotice);
