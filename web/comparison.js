@@ -1,11 +1,23 @@
-// Renders the differences between two texts, making changed white space and invisible characters
-// visible.
+// Renders the differences between two versions of a configuration, making changed white space and
+// invisible characters visible.
 import { diff } from "./diff.js";
 import { t } from "./language.js";
-import { h } from "./page.js";
+import { h, long } from "./page.js";
 
 /** @typedef {import("./diff.js").Line} Line */
+/** @typedef {Record<string, string>} Version `content` and details, named as in a publication */
 
+/** @type {Record<string, import("./language.js").TextKey>} */
+const DETAILS = {
+  type: "config.type",
+  desc: "config.description",
+  config_tags: "config.tags",
+  appName: "subscribers.app",
+  use: "config.use",
+  effect: "config.effect",
+  schema: "config.schema",
+  encryptedDataKey: "config.dataKey",
+};
 const CONTEXT_LINES = 3;
 const SIGNS = { same: "  ", added: "+ ", removed: "- " };
 const LINES = /[^\r\n]*(?:\r\n|\r|\n)|[^\r\n]+$/g;
@@ -43,14 +55,14 @@ function rowOf({ kind, line }) {
  * @param {string} before
  * @param {string} after
  */
-export function showDifference(before, after) {
+function showDifference(before, after) {
   const lines = diff(before.match(LINES) ?? [], after.match(LINES) ?? []);
   const near = lines.map((_, at) =>
     lines
       .slice(Math.max(0, at - CONTEXT_LINES), at + CONTEXT_LINES + 1)
       .some((line) => line.kind !== "same"),
   );
-  if (!near.includes(true)) return h("p", { class: "dim" }, t("diff.none"));
+  if (!near.includes(true)) return h("p", { class: "dim" }, t("diff.sameContent"));
   /** @type {HTMLElement[]} */
   const rows = [];
   lines.forEach((line, at) => {
@@ -58,4 +70,40 @@ export function showDifference(before, after) {
     else if (at === 0 || near[at - 1]) rows.push(h("div", { class: "gap" }, "  …"));
   });
   return h("div", { class: "diff", role: "group", "aria-label": t("diff"), tabindex: "0" }, rows);
+}
+
+/**
+ * The names of the details that differ.
+ * @param {Version} before
+ * @param {Version} after
+ */
+export const changedDetails = (before, after) =>
+  Object.keys(DETAILS).filter((name) => before[name] !== after[name]);
+
+/**
+ * Those details, with their new values. A publication keeps the ones that it leaves out.
+ * @param {Version} before
+ * @param {Version} after
+ */
+export const detailsToSend = (before, after) =>
+  Object.fromEntries(changedDetails(before, after).map((name) => [name, after[name]]));
+
+/**
+ * All that publishing `after` changes.
+ * @param {Version} before
+ * @param {Version} after
+ */
+export function showChanges(before, after) {
+  const changed = changedDetails(before, after);
+  if (changed.length === 0 && before.content === after.content) {
+    return h("p", { class: "dim" }, t("diff.none"));
+  }
+  /** @param {string} value */
+  const shown = (value) => value || t("diff.empty");
+  return [
+    showDifference(before.content, after.content),
+    changed.map((name) =>
+      h("p", {}, long(`${t(DETAILS[name])}: ${shown(before[name])} → ${shown(after[name])}`)),
+    ),
+  ];
 }

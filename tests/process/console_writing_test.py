@@ -131,7 +131,7 @@ class ConsoleWritingTest(ConsoleCase):
         self.go("config/public/DEFAULT_GROUP/old")
         browser.wait_text("pre.content", "a: 2")
         browser.click("main table button", "Compare")
-        browser.wait_text(".diff .added", "a: 2")
+        browser.wait_text(".diff .removed", "a: 2")
         browser.click("dialog button[type=submit]", label("version.restore"))
         browser.wait_text("pre.content", '{"a":1}')
         self.assertEqual(self.details("old"), before)

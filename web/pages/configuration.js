@@ -1,44 +1,15 @@
 // One configuration: its content, listeners and history.
 import { linkTo } from "../address.js";
 import { configurations } from "../api.js";
-import { showDifference } from "../comparison.js";
-import { ask, confirm } from "../dialog.js";
+import { confirm } from "../dialog.js";
 import { t } from "../language.js";
-import { button, date, h, long, notice, pager, table, tag } from "../page.js";
+import { button, date, h, long, notice, pager, table } from "../page.js";
 import { session } from "../session.js";
-import { editConfiguration, restore, throwAway, unpublished } from "./editor.js";
+import { HISTORY_SIZE, historyTable } from "./configuration_history.js";
+import { editConfiguration, throwAway, unpublished } from "./editor.js";
 import { filtersOf } from "./filters.js";
 
 /** @typedef {import("../api.js").Configuration} Configuration */
-
-const HISTORY_SIZE = 20;
-/** @type {Record<string, [string, import("../language.js").TextKey]>} */
-const OPERATIONS = {
-  I: ["good", "history.created"],
-  U: ["plain", "history.changed"],
-  D: ["bad", "history.removed"],
-};
-
-/**
- * @param {Configuration} c
- * @param {any} row
- * @param {any} now
- * @param {boolean} mayWrite
- */
-async function showVersion(c, row, now, mayWrite) {
-  const old = await configurations.version(c, row.id);
-  const when = date(Date.parse(old.lastModifiedTime));
-  return ask({
-    title: t("version.title", { id: row.id, dataId: c.dataId }),
-    action: mayWrite ? t("version.restore") : t("close"),
-    body: [
-      h("p", { class: "dim" }, t("version.compared", { when })),
-      showDifference(old.content ?? "", now ? now.content : ""),
-    ],
-    done: mayWrite ? undefined : "",
-    act: (_, submission) => (mayWrite ? restore(c, old, now, submission) : undefined),
-  });
-}
 
 /**
  * @param {Configuration} c
@@ -131,25 +102,6 @@ export function configurationPage([namespace, group, dataId], context) {
   };
   const c = { namespace, group, dataId };
   const mayWrite = session.may("w", { namespace, group, name: `config/${dataId}` });
-  /**
-   * @param {any} row
-   * @param {any} now
-   */
-  const historyRow = (row, now) => {
-    const [kind, key] = OPERATIONS[row.opType.trim()] ?? ["plain", "history.changed"];
-    return {
-      cells: [
-        row.id,
-        tag(kind, t(key)),
-        date(Date.parse(row.lastModifiedTime)),
-        long(row.srcUser ?? ""),
-        row.srcIp ?? "",
-        button(t("compare"), () => showVersion(c, row, now, mayWrite).then(refresh), {
-          key: `version ${row.id}`,
-        }),
-      ],
-    };
-  };
   return {
     title: dataId,
     frame: () => [
@@ -179,19 +131,7 @@ export function configurationPage([namespace, group, dataId], context) {
       draftNotice(c, now ?? { content: "", md5: "" }, refresh),
       now ? content(c, now, mayWrite, refresh) : notice(t("config.none")),
       h("h2", {}, t("history")),
-      table(
-        t("history"),
-        [
-          t("history.version"),
-          t("history.what"),
-          t("history.when"),
-          t("history.by"),
-          t("history.from"),
-          t("actions"),
-        ],
-        history.pageItems.map((/** @type {any} */ row) => historyRow(row, now)),
-        t("history.none"),
-      ),
+      historyTable({ c, now, page: filters.page, mayWrite, refresh }, history.pageItems),
       pager(filters.page, HISTORY_SIZE, history.totalCount, filters.go),
       listenersTable(listeners),
     ],

@@ -2,7 +2,7 @@
 // user published first. The draft stays in the tab until it is published or discarded.
 import { linkTo } from "../address.js";
 import { configurations, Rejection } from "../api.js";
-import { showDifference } from "../comparison.js";
+import { changedDetails, detailsToSend, showChanges } from "../comparison.js";
 import { announce, ask, doneText, field, watched } from "../dialog.js";
 import { draftOf, dropDraft, keepDraft } from "../drafts.js";
 import { t } from "../language.js";
@@ -40,12 +40,6 @@ const textOf = (now) => ({
   desc: (now.desc ?? "").replace(/[\r\n]/g, ""),
   config_tags: now.configTags ?? "",
 });
-
-/**
- * @param {Record<string, string>} before
- * @param {Record<string, string>} after
- */
-const changedDetails = (before, after) => DETAILS.filter((name) => before[name] !== after[name]);
 
 /**
  * The fields with which a draft continues. The details that its user has not edited are the current
@@ -151,20 +145,16 @@ function showBoth(c, theirs, mine) {
  */
 function publishDialog(c, before, edited, text) {
   const content = withLineEndsOf(before.content, edited.content);
-  const changed = changedDetails(text, edited);
   // Unchanged fields are not sent, and keep their values: another user may have changed them, and
   // form fields cannot hold every possible description.
-  const details = Object.fromEntries(changed.map((name) => [name, edited[name]]));
+  const details = detailsToSend(text, edited);
   const title = t("publish.title", { dataId: c.dataId });
   return ask({
     title,
     done: "",
     action: t("publish"),
     cancel: t("publish.back"),
-    body: [
-      showDifference(before.content, content),
-      changed.map((name) => h("p", { class: "dim" }, `${name}: ${text[name]} → ${edited[name]}`)),
-    ],
+    body: showChanges({ ...text, content: before.content }, { ...edited, content }),
     act: async (_, submission) => {
       const sent = { ...details, encryptedDataKey: before.encryptedDataKey };
       try {
@@ -287,27 +277,4 @@ export async function createConfiguration(namespace) {
   if (!made || made === true) return;
   dropDraft(key);
   location.hash = linkTo("config", [made.namespace, made.group, made.dataId]);
-}
-
-/**
- * Republishes a version from the history with its type, description and tags. Fields that it did
- * not have are unchanged.
- * @param {Configuration} c
- * @param {any} old
- * @param {any} now null when it was removed
- * @param {import("../api.js").Submission} submission
- */
-export function restore(c, old, now, submission) {
-  const data = JSON.parse(old.extInfo || "{}");
-  const details = {
-    type: data.type,
-    desc: data.desc,
-    config_tags: data.config_tags,
-    use: data.use,
-    effect: data.effect,
-    schema: data.schema,
-    appName: old.appName || undefined,
-    encryptedDataKey: old.encryptedDataKey,
-  };
-  return configurations.publish(c, old.content, details, now ? now.md5 : "", submission);
 }
