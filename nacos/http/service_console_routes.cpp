@@ -1,4 +1,5 @@
 // What the console's service pages need beyond Nacos's own API.
+#include <algorithm>
 #include <nlohmann/json.hpp>
 
 #include "http/wire/json_answer.hpp"
@@ -36,8 +37,21 @@ class visibility {
   const bool sees_all_;
 };
 
-bool contains_text(std::string_view text, std::string_view part) {
-  return part.empty() || text.find(part) != std::string_view::npos;
+bool contains_ignoring_case(std::string_view text, std::string_view part) {
+  for (std::size_t at = 0; at + part.size() <= text.size(); ++at) {
+    if (equal_ignoring_case(text.substr(at, part.size()), part)) return true;
+  }
+  return false;
+}
+
+bool is_enabled_host(const naming::host_ptr& h) {
+  return h->enabled;
+}
+
+/// An instance is unhealthy, or all are disabled.
+bool needs_attention(const naming::service& s) {
+  return s.healthy < s.hosts.size() ||
+         (!s.hosts.empty() && std::ranges::none_of(s.hosts, is_enabled_host));
 }
 
 std::string text_of(const parameters& p, std::string_view name, std::string_view otherwise = {}) {
@@ -51,6 +65,7 @@ json console_row_of(const naming::service& s) {
   row["ephemeral"] = s.ephemeral;
   row["hosts"] = s.hosts.size();
   row["healthy"] = s.healthy;
+  row["enabled"] = std::ranges::count_if(s.hosts, is_enabled_host);
   return row;
 }
 
@@ -80,10 +95,11 @@ void list_services(const exchange_ptr& call, const naming::catalogue& services,
     ++total;
     instances += s->hosts.size();
     unhealthy += s->hosts.size() - s->healthy;
-    if (!contains_text(s->key.name, name) || !contains_text(s->key.service_group, group)) {
+    if (!contains_ignoring_case(s->key.name, name) ||
+        !contains_ignoring_case(s->key.service_group, group)) {
       return true;
     }
-    if (only_unhealthy && s->healthy == s->hosts.size()) return true;
+    if (only_unhealthy && !needs_attention(*s)) return true;
     if (matching++ / *size == *page - 1) rows.push_back(console_row_of(*s));
     return true;
   });

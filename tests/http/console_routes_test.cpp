@@ -57,12 +57,14 @@ struct rig {
     CHECK(r.status == 200);
     return nlohmann::json::parse(r.body);
   }
-  void enroll(const std::string& name, std::string_view ip, bool healthy = true) {
+  void enroll(const std::string& name, std::string_view ip, bool healthy = true,
+              bool enabled = true) {
     const told::service s{"public", "g", name};
     told::instance i;
     i.ip = ip;
     i.port = 80;
     i.healthy = healthy;
+    i.enabled = enabled;
     services->service_put(s, {});
     services->instance_put(s, i);
     services->committed();
@@ -136,7 +138,7 @@ TEST_CASE("services come in pages, with sums over all of them, and can be picked
   CHECK(all["unhealthy"] == 1);
   CHECK(all["services"].size() == 3);
   CHECK(all["services"][1] == nlohmann::json::parse(R"({"group":"g","name":"b",
-      "ephemeral":false,"hosts":2,"healthy":1})"));
+      "ephemeral":false,"hosts":2,"healthy":1,"enabled":2})"));
   const auto second = r.ask("/admin/v1/naming/services", "size=2&page=2");
   CHECK(second["matching"] == 3);
   CHECK(second["services"].size() == 1);
@@ -145,10 +147,23 @@ TEST_CASE("services come in pages, with sums over all of them, and can be picked
   CHECK(sick["matching"] == 1);
   CHECK(sick["services"][0]["name"] == "b");
   CHECK(r.ask("/admin/v1/naming/services", "name=c")["matching"] == 1);
+  CHECK(r.ask("/admin/v1/naming/services", "name=C&group=G")["matching"] == 1);
   CHECK(r.ask("/admin/v1/naming/services", "group=x")["matching"] == 0);
   CHECK(r.ask("/admin/v1/naming/services", "namespace=dev")["total"] == 0);
   CHECK(r.get("/admin/v1/naming/services", "size=501").status == 400);
   CHECK(r.get("/admin/v1/naming/services", "page=0").status == 400);
+}
+
+TEST_CASE("a service whose instances are all disabled needs attention") {
+  rig r;
+  r.enroll("off", "127.0.0.1", true, false);
+  r.enroll("partly", "127.0.0.1", true, false);
+  r.enroll("partly", "127.0.0.2");
+  const auto found = r.ask("/admin/v1/naming/services", "unhealthy=true");
+  REQUIRE(found["services"].size() == 1);
+  CHECK(found["services"][0]["name"] == "off");
+  CHECK(found["services"][0]["enabled"] == 0);
+  CHECK(r.ask("/admin/v1/naming/services", "name=partly")["services"][0]["enabled"] == 1);
 }
 
 TEST_CASE("a service shows its instances as they are, whatever protection would say") {

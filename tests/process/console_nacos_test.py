@@ -108,3 +108,14 @@ class ConsoleNacosTest(ConsoleCase):
         self.assertEqual(self.published("doomed"), "a: 2")
         self.browser.press("escape")
         self.wait_closed()
+
+    def test_a_service_whose_only_instance_is_disabled_is_not_healthy(self) -> None:
+        self.register("Resting", self.node.http_port, enabled="false")
+        self.go("services")
+        self.browser.wait_text("main table", "Resting")
+        self.assertEqual(self.rows("services")[0][0].strip(), "all disabled")
+        self.go("service/public/DEFAULT_GROUP/Resting")
+        self.browser.wait_text("main table", f"127.0.0.1:{self.node.http_port}")
+        self.assertEqual(self.rows("instances")[0][0].strip(), "disabled")
+        self.go("services?unhealthy=true&name=resting")
+        self.browser.wait_text("main table", "Resting")

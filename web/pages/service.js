@@ -19,7 +19,7 @@ const addressOf = (host) => `${isBareV6(host.ip) ? `[${host.ip}]` : host.ip}:${h
 
 /** @param {any} host */
 const stateOf = (host) => [
-  host.healthy ? tag("good", t("healthy")) : tag("bad", t("unhealthy")),
+  host.healthy ? host.enabled && tag("good", t("healthy")) : tag("bad", t("unhealthy")),
   !host.enabled && [" ", tag("warn", t("disabled"))],
 ];
 

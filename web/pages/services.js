@@ -8,12 +8,24 @@ import { firstService } from "./first_steps.js";
 
 const PAGE_SIZE = 50;
 
-/** @param {{hosts: number, healthy: number}} s */
+/** @typedef {{hosts: number, healthy: number, enabled: number}} Counts of instances */
+
+/** @param {Counts} s */
+const needsAttention = (s) => s.healthy < s.hosts || (s.hosts > 0 && s.enabled === 0);
+
+/** @param {Counts} s */
 function healthOf(s) {
-  const sick = s.hosts - s.healthy;
   if (s.hosts === 0) return tag("plain", t("health.empty"));
-  if (sick === 0) return tag("good", t("healthy"));
-  return tag("bad", sick === s.hosts ? t("health.all") : t("health.some", { count: sick }));
+  const sick = s.hosts - s.healthy;
+  const disabled = s.hosts - s.enabled;
+  return [
+    !needsAttention(s) && tag("good", t("healthy")),
+    sick > 0 && tag("bad", sick === s.hosts ? t("health.all") : t("health.some", { count: sick })),
+    disabled > 0 && " ",
+    disabled === s.hosts
+      ? tag("bad", t("health.allDisabled"))
+      : disabled > 0 && tag("warn", t("health.disabled", { count: disabled })),
+  ];
 }
 
 /**
@@ -34,7 +46,7 @@ export function servicesTable(namespace, found, empty) {
     t("services"),
     heads,
     found.map((s) => ({
-      class: s.healthy < s.hosts && "bad",
+      class: needsAttention(s) && "bad",
       cells: [
         healthOf(s),
         h(
