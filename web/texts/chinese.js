@@ -658,7 +658,7 @@ export const chinese = {
   "group.pending": "等待中的请求",
   "group.none": "没有名为 {name} 的组。它已被删除，或尚未创建。",
   "group.elsewhere": "当前节点没有这个组的副本。请在以下任一节点上打开：",
-  "group.unreachable": "当前节点没有这个组的副本，而持有副本的节点都无法访问。在它们恢复之前，该组不可用。",
+  "group.unreachable": "当前节点没有这个组的副本，也无法访问任何持有副本的节点。",
   "group.version": "处理器版本（支持 {lowest} 至 {highest}）",
   "group.versionPinned": "处理器版本（支持 {lowest} 至 {highest}，已固定为 {pinned}）",
   "group.exceptions": "处理器异常",

@@ -657,7 +657,7 @@ export const english = {
   "group.pending": "pending requests",
   "group.none": "There is no group {name}. It was removed, or has not been created.",
   "group.elsewhere": "This node has no replica of this group. Open it on one of these nodes:",
-  "group.unreachable": "This node has no replica of this group, and none of the nodes that have one is reachable. The group is unavailable until they return.",
+  "group.unreachable": "This node has no replica of this group, and cannot reach any of the nodes that have one.",
   "group.version": "processor version (supports {lowest} to {highest})",
   "group.versionPinned": "processor version (supports {lowest} to {highest}, pinned to {pinned})",
   "group.exceptions": "processor exceptions",
