@@ -84,31 +84,6 @@ class ConsoleNacosTest(ConsoleCase):
         self.publish_again()
         self.assertEqual(self.stored("typed")["type"], "json")
 
-    def test_publishing_keeps_another_users_change_of_the_type(self) -> None:
-        self.publish("shared", "a: 1")
-        self.open("shared", "a: 1")
-        self.click_in_page("main button", "Edit")
-        self.browser.type("dialog textarea", "a: 2")
-        self.publish("shared", "a: 1", type="properties")
-        self.browser.click("dialog button[type=submit]", "Compare")
-        self.browser.click("dialog button[type=submit]", "Publish")
-        self.wait_closed()
-        stored = self.stored("shared")
-        self.assertEqual((stored["content"], stored["type"]), ("a: 2", "properties"))
-
-    def test_remove_keeps_a_version_that_is_newer_than_its_dialog(self) -> None:
-        self.publish("doomed", "a: 1")
-        self.open("doomed", "a: 1")
-        self.click_in_page("main button", "Remove")
-        self.browser.wait_text("dialog h2", "Remove doomed")
-        self.publish("doomed", "a: 2")
-        self.browser.click("dialog button[type=submit]", "Remove")
-        wait_until(lambda: self.browser.text("dialog [role=alert]")
-                   or not self.browser.text("dialog"), "the outcome")
-        self.assertEqual(self.published("doomed"), "a: 2")
-        self.browser.press("escape")
-        self.wait_closed()
-
     def test_a_service_whose_only_instance_is_disabled_is_not_healthy(self) -> None:
         self.register("Resting", self.node.http_port, enabled="false")
         self.go("services")

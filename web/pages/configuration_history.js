@@ -92,8 +92,9 @@ async function showVersion(shown, row) {
     action: mayPublish ? t("version.restore") : t("close"),
     body: [h("p", { class: "dim" }, t(about, { when })), showChanges(current, version)],
     done: mayPublish ? t("version.restored", { id: row.id, dataId: c.dataId }) : "",
-    act: (_, submission) =>
-      mayPublish && configurations.publish(c, content, details, now?.md5 ?? "", submission),
+    act: async (_, submission) => {
+      if (mayPublish) await configurations.publish(c, content, details, now?.md5 ?? "", submission);
+    },
   });
 }
 
