@@ -178,11 +178,12 @@ const rejectionNotice = (rejection) => [
 ];
 
 /**
- * Does nothing unless the page's data, or the states in the verdict, have changed.
+ * Does nothing unless the page's data, or the states in the verdict, have changed. A click is lost
+ * if its element is replaced while the button is down, so a later refresh renders the page then.
  * @param {Open} page
  */
 function render(page) {
-  if (!page.loaded) return;
+  if (!page.loaded || (page.shown && main.matches(":active:not(:has(select:active))"))) return;
   const { status, nodes } = health.verdict;
   const text = formatExact([page.loaded.data, page.concerns ? [status, nodes] : null]);
   if (text !== page.shown) replace(page.region, page.show(page.loaded.data));

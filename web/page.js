@@ -62,22 +62,74 @@ export function h(name, properties = {}, ...children) {
 }
 
 /**
- * Replaces a region's content and restores the focus, and the position of an element with
- * `data-scrolls`.
+ * Returns a function that finds the node which is then at this one's position in the region.
+ * @param {Node} region
+ * @param {Node | null} node
+ * @returns {() => Node | undefined}
+ */
+function successorOf(region, node) {
+  if (node === region) return () => region;
+  const parent = node?.parentNode;
+  if (!parent || !region.contains(parent)) return () => undefined;
+  const at = Array.prototype.indexOf.call(parent.childNodes, node);
+  const nextParent = successorOf(region, parent);
+  return () => nextParent()?.childNodes[at];
+}
+
+/**
+ * Returns a function that selects the same text again, if it is still at its position.
+ * @param {HTMLElement} region
+ */
+function noteSelection(region) {
+  const selection = getSelection();
+  if (!selection?.rangeCount || selection.isCollapsed) return () => {};
+  const old = selection.getRangeAt(0);
+  const [text, { startOffset, endOffset }] = [old.toString(), old];
+  const ends = [old.startContainer, old.endContainer].map((node) => successorOf(region, node));
+  /** @param {Node} node */
+  const lengthOf = (node) => (node instanceof Text ? node.length : node.childNodes.length);
+  return () => {
+    const [start, end] = ends.map((find) => find());
+    if (!start || !end || lengthOf(start) < startOffset || lengthOf(end) < endOffset) return;
+    const range = new Range();
+    range.setStart(start, startOffset);
+    range.setEnd(end, endOffset);
+    if (range.toString() === text) selection.setBaseAndExtent(start, startOffset, end, endOffset);
+  };
+}
+
+/**
+ * Returns a function that focuses the element with the same `data-focus`, or else an equal one at
+ * the same position.
+ * @param {HTMLElement} region
+ */
+function noteFocus(region) {
+  const active = document.activeElement;
+  if (!(active instanceof HTMLElement) || !region.contains(active)) return () => {};
+  const key = active.dataset.focus;
+  const successor = successorOf(region, active);
+  return () => {
+    const found = key ? region.querySelector(`[data-focus="${CSS.escape(key)}"]`) : successor();
+    if (found instanceof HTMLElement && (key || found.isEqualNode(active))) {
+      found.focus({ preventScroll: true });
+    }
+  };
+}
+
+/**
+ * Replaces a region's content and restores the focus, the selection, and the position of an
+ * element with `data-scrolls`.
  * @param {HTMLElement} region
  * @param {Child} content
  */
 export function replace(region, content) {
-  const active = document.activeElement;
-  const focused =
-    active instanceof HTMLElement && region.contains(active) ? active.dataset.focus : undefined;
+  const restoreFocus = noteFocus(region);
+  const restoreSelection = noteSelection(region);
   const scrolled = region.querySelector("[data-scrolls]")?.scrollTop;
   region.replaceChildren(...nodesOf([content]));
   if (scrolled) region.querySelector("[data-scrolls]")?.scrollTo(0, scrolled);
-  if (!focused) return;
-  /** @type {HTMLElement | null} */
-  const found = region.querySelector(`[data-focus="${CSS.escape(focused)}"]`);
-  found?.focus({ preventScroll: true });
+  restoreFocus();
+  restoreSelection();
 }
 
 /**

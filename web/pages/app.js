@@ -1,6 +1,6 @@
 // One app: finding its actors, resolving what is stuck, and pausing, resuming or starting it.
 import { activityGraphs, loadActivity, missingNodesNote } from "../activity.js";
-import { linkTo } from "../address.js";
+import { keepInAddress, linkTo } from "../address.js";
 import { apps } from "../api.js";
 import { confirm } from "../dialog.js";
 import { graphCards } from "../graph.js";
@@ -165,6 +165,21 @@ export function appPage([name = ""], context) {
       ),
     );
 
+  /**
+   * Returns to the first page once a later one is empty.
+   * @param {string} parameter holds the page's start
+   * @param {typeof apps.effects} read
+   * @returns {Promise<any>}
+   */
+  const readPage = async (parameter, read) => {
+    const from = query.get(parameter);
+    const page = await read(scope, from || "0", PAGE_SIZE);
+    if (!from || page.items.length > 0 || !belowList.isConnected) return page;
+    query.delete(parameter);
+    keepInAddress({ [parameter]: "" });
+    return read(scope, "0", PAGE_SIZE);
+  };
+
   const load = async () => {
     if (!isAdministrator) {
       described = await apps.describe(name);
@@ -195,8 +210,8 @@ export function appPage([name = ""], context) {
     const [found, counts, letters, effects, paused] = await Promise.all([
       list.load(),
       countRuns(workflows),
-      apps.deadLetters(scope, query.get("letters") || "0", PAGE_SIZE),
-      app.effects > 0 && apps.effects(scope, query.get("effects") || "0", PAGE_SIZE),
+      readPage("letters", apps.deadLetters),
+      app.effects > 0 && readPage("effects", apps.effects),
       pausedCount(app) > 0 && apps.paused(scope, PAGE_SIZE),
     ]);
     const missing = activity?.missing;
