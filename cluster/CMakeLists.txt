@@ -3,7 +3,8 @@ file(GLOB_RECURSE placement_rules CONFIGURE_DEPENDS placement/*.cpp)
 
 # troupectl links the same objects.
 file(GLOB health_rules CONFIGURE_DEPENDS health/*.cpp)
-list(FILTER health_rules EXCLUDE REGEX "/(sources|placement_faults|report_format|group_table)\\.cpp$")
+list(FILTER health_rules EXCLUDE REGEX
+     "/(sources|placement_faults|report_format|group_table|outage)\\.cpp$")
 troupe_unit(health COLD health/*)
 add_library(troupe_health_rules OBJECT ${health_rules})
 troupe_compile_together(troupe_health_rules ${health_rules})

@@ -1,6 +1,7 @@
 #include "node/health_surveyor.hpp"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "actors/aside.hpp"
@@ -15,6 +16,7 @@
 #include "codec/group_name.hpp"
 #include "codec/release.hpp"
 #include "groups/requests/ask_all.hpp"
+#include "groups/requests/served_aside.hpp"
 #include "node/node_internals.hpp"
 #include "node/status_report.hpp"
 
@@ -22,6 +24,7 @@ namespace troupe::groups {
 namespace {
 
 constexpr const char* health_part = "#health";
+constexpr const char* history_part = "#history";
 constexpr std::chrono::seconds health_timeout{2};
 /// The request for a report whose links are probed. On the wire: do not change.
 constexpr const char* probing_request = "p";
@@ -112,6 +115,29 @@ health::node_report own_report(const node::internals& inside, const own_state& o
   return report;
 }
 
+struct history_reply {
+  raft::bytes data;
+  clock::duration took{};
+};
+using history_replies = std::map<raft::node_id, history_reply>;
+
+/// A node has read its clock at some time during its request, so the middle is the best guess.
+health::node_histories histories_of(const history_replies& replies, clock::time_point asked_at,
+                                    std::chrono::milliseconds election_timeout) {
+  constexpr std::chrono::milliseconds one_ms{1};
+  health::node_histories all;
+  const auto elapsed = clock::now() - asked_at;
+  clock::duration slowest{};
+  for (const auto& [id, each] : replies) {
+    auto history = health::decode_history(each.data.view());
+    if (!history) continue;
+    all.nodes[id] = {*std::move(history), (elapsed - (each.took / 2)) / one_ms};
+    slowest = std::max(slowest, each.took);
+  }
+  all.tolerance_ms = ((election_timeout / 2) + slowest) / one_ms;
+  return all;
+}
+
 }  // namespace
 
 struct health_surveyor::answers {
@@ -127,6 +153,12 @@ std::shared_ptr<health_surveyor> health_surveyor::open(node& running) {
   running.inside().others->serve(health_part, [made](const raft::bytes& request, completion done) {
     made->report(request.view() == probing_request, std::move(done));
   });
+  const auto send_history = [history = running.inside().history](const raft::bytes& /*request*/,
+                                                                 const completion& done) {
+    done(response{raft::bytes(health::encode_history(history->report(clock::now()))), {}, {}});
+  };
+  running.inside().others->serve(history_part,
+                                 served_aside(running.inside().system(), send_history));
   return made;
 }
 
@@ -134,6 +166,14 @@ void health_surveyor::start(describer describe) {
   const std::lock_guard lock(guard_);
   describe_ = std::move(describe);
   timer_.start(node_->inside().system(), [this](auto now) { return do_due(now); });
+  // Peers suspect a node after 80% of the election timeout, so it must notice a shorter stop.
+  auto& inside = node_->inside();
+  const auto interval = inside.facts->election_timeout() / 4;
+  pulse_.start(inside.system(), [history = inside.history, self = inside.facts->self,
+                                 interval](clock::time_point now) -> clock::time_point {
+    history->pulse(self, now, now + (3 * interval));
+    return now + interval;
+  });
 }
 
 void health_surveyor::leave() {
@@ -143,6 +183,7 @@ void health_surveyor::leave() {
 
 void health_surveyor::stop() {
   timer_.stop_and_wait();
+  pulse_.stop_and_wait();
   std::vector<listener> dropped;
   decltype(later_) dropped_work;
   const std::lock_guard lock(guard_);
@@ -246,6 +287,32 @@ void health_surveyor::survey(bool needs_current, listener done) {
     if (std::exchange(is_surveying_, true)) return;
   }
   begin_survey();
+}
+
+void health_surveyor::survey_outage(std::function<void(const health::outage&)> done) {
+  survey(false, [self = shared_from_this(), then = std::move(done)](const health::survey& seen,
+                                                                    const health::verdict&) {
+    const auto& inside = self->node_->inside();
+    const auto kept = std::make_shared<const health::survey>(seen);
+    const auto asked_at = clock::now();
+    const auto finish = [then, kept, asked_at,
+                         timeout = inside.facts->election_timeout()](const history_replies& got) {
+      then(health::find_outage(*kept, histories_of(got, asked_at, timeout)));
+    };
+    const actors::gather<history_replies> all([self, finish](history_replies got) {
+      self->do_aside([finish, replies = std::move(got)] { finish(replies); });
+    });
+    for (const auto& reported : seen.nodes) {
+      auto add = all.callback([id = reported.id, asked_at](history_replies& to, const result& r) {
+        if (r) to[id] = {r->data, clock::now() - asked_at};
+      });
+      if (reported.id == inside.facts->self) {
+        inside.others->answer(history_part, {}, std::move(add));
+      } else {
+        inside.others->ask(reported.id, history_part, {}, health_timeout, std::move(add));
+      }
+    }
+  });
 }
 
 void health_surveyor::begin_survey() {

@@ -16,6 +16,7 @@
 
 #include "actors/gather.hpp"
 #include "actors/loop_actor.hpp"
+#include "cluster/health/outage.hpp"
 #include "cluster/health/verdict.hpp"
 #include "troupe/group.hpp"
 
@@ -46,6 +47,8 @@ class health_surveyor : public std::enable_shared_from_this<health_surveyor> {
   /// `needs_current`, the directory is read linearizably if it has a leader, and a link or a disk
   /// counts only if it completes a probe within a second.
   void survey(bool needs_current, listener done);
+  /// A survey, after which the nodes that have reported have two seconds to send their histories.
+  void survey_outage(std::function<void(const health::outage&)> done);
 
  private:
   struct answers;
@@ -72,6 +75,8 @@ class health_surveyor : public std::enable_shared_from_this<health_surveyor> {
   /// In order of time. At most one for each report and survey of the last second.
   std::deque<std::pair<actors::loop_actor::time_point, std::function<void()>>> later_;
   actors::loop_actor timer_{"health_timer", actors::loop_actor::runs::on_io_threads};
+  /// Lets the node's history notice that the process has stood still.
+  actors::loop_actor pulse_{"history_pulse", actors::loop_actor::runs::on_io_threads};
 };
 
 }  // namespace troupe::groups

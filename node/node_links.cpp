@@ -133,7 +133,11 @@ actors::peer_link_actor node::internals::link_to(raft::node_id peer,
   l.lost = [this, peer](std::optional<raft::group_id> group) { messages_lost(peer, group); };
   watch_handshakes(l);
   l.gone = [events = link_changes, peer] { events->gone(peer); };
+  l.contact = [noted = history, peer](bool is_up, groups::node_history::time_point since) {
+    noted->set_contact(peer, is_up, since);
+  };
   link_changes->set_connected(peer, false);
+  l.contact(false, std::chrono::steady_clock::now());  // a link that has exited reports nothing
   return actors::spawn_peer_link(*system_, std::move(l));
 }
 

@@ -221,9 +221,9 @@ http::server_parts http_parts_of(const std::shared_ptr<node>& running,
       },
       [running] { return running->inside().facts->nodes->agreed(); }};
   parts.extensions.push_back(http::actors_extension(apps));
-  parts.extensions.push_back(
-      http::activity_extension(running->inside().others, running->inside().system(),
-                               {options.node_id, parts.requests, apps, running}));
+  parts.extensions.push_back(http::activity_extension(
+      running->inside().others, running->inside().system(),
+      {options.node_id, parts.requests, apps, running, running->inside().history}));
   parts.extensions.push_back(http::workers_extension(
       apps,
       [running](const std::string& name, auto shard_count, auto instance, auto done) {

@@ -199,7 +199,8 @@ class peer_dialer::attempt : public std::enable_shared_from_this<peer_dialer::at
 
   void on_frame(codec::frame_kind kind, raft::bytes body) {
     unanswered_ = 0;
-    suspected_ = false;
+    heard_at_ = std::chrono::steady_clock::now();
+    if (std::exchange(suspected_, false) && up_) report_contact(true, heard_at_);
     if (up_) {
       if (!is_trusted()) return connection_->close(proof_advice());
       if (kind != codec::frame_kind::pong && events_.frame) events_.frame(kind, std::move(body));
@@ -224,7 +225,12 @@ class peer_dialer::attempt : public std::enable_shared_from_this<peer_dialer::at
     unanswered_ = 0;
     ping_later();
     if (options_.line) options_.line->open(connection_);
+    report_contact(true, heard_at_);
     if (events_.up) events_.up(number_, *answer);
+  }
+
+  void report_contact(bool is_up, std::chrono::steady_clock::time_point since) const {
+    if (events_.contact) events_.contact(is_up, since);
   }
 
   void on_closed(const std::string& why) {
@@ -237,6 +243,8 @@ class peer_dialer::attempt : public std::enable_shared_from_this<peer_dialer::at
     connection_.reset();
     timer_.cancel();
     if (stopped_) return;
+    const auto now = std::chrono::steady_clock::now();
+    if (was_up) report_contact(false, now - heard_at_ < options_.silence_max ? now : heard_at_);
     if (was_up && events_.down) events_.down(number_, why);
     retry_later(why);
   }
@@ -280,6 +288,7 @@ class peer_dialer::attempt : public std::enable_shared_from_this<peer_dialer::at
   void suspect_if_silent() {
     const auto limit = options_.suspect_after / options_.ping_interval;
     if (limit == 0 || unanswered_ < limit || std::exchange(suspected_, true)) return;
+    report_contact(false, heard_at_);
     if (events_.silent) events_.silent();
   }
 
@@ -297,6 +306,7 @@ class peer_dialer::attempt : public std::enable_shared_from_this<peer_dialer::at
   proof_result proof_ = proof_result::unsupported;
   codec::group_level proved_level_ = codec::group_level::level_0;
   std::chrono::milliseconds::rep unanswered_ = 0;  ///< pings since anything was heard
+  std::chrono::steady_clock::time_point heard_at_;
   bool suspected_ = false;
   bool up_ = false;
   bool was_reached_ = false;   ///< by the last dialing: the next one goes to the same place

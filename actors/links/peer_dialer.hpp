@@ -65,6 +65,8 @@ struct dialer_events {
   std::function<void(const std::string& why)> failed;
   /// Before `failed`, where TLS or a missing proof is the reason; `why` names the address.
   std::function<void(const std::string& why)> tls_failed{};
+  /// The other side responds, or no longer does. Silence is noticed late, so `since` may be past.
+  std::function<void(bool is_up, std::chrono::steady_clock::time_point since)> contact{};
 };
 
 /// The socket side of a link; tests put one without sockets in the dialer's place.

@@ -238,6 +238,7 @@ dialer_events events_for(self_pointer self) {
   on.refused = self->state.options.refused;
   on.tls_failed = self->state.options.tls_failed;
   on.silent = self->state.options.gone;
+  on.contact = self->state.options.contact;
   on.drained = [tell](std::uint64_t n) { tell(link_drained{n}); };
   on.frame = [tell, to](codec::frame_kind kind, const raft::bytes& body) {
     if (kind != codec::frame_kind::replies) return;

@@ -65,6 +65,8 @@ struct peer_link_options {
   /// yet so during `accept`. From an I/O thread, in order with `closed`.
   std::function<void(const codec::hello_reply&)> opened = [](const codec::hello_reply&) {};
   std::shared_ptr<peer_guard> guard{};  ///< see peer_dialer
+  /// See peer_dialer. From an I/O thread.
+  std::function<void(bool is_up, std::chrono::steady_clock::time_point since)> contact{};
 };
 
 peer_link_actor spawn_peer_link(caf::actor_system& system, peer_link_options options);

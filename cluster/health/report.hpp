@@ -265,7 +265,8 @@ struct placed_group {
   bool is_moving = false;
   std::uint64_t move_age_ms = 0;
   std::vector<node_id> move_targets{};
-  std::string_view move_reason{};  ///< see placement::move_reason
+  std::string_view move_reason{};   ///< see placement::move_reason
+  std::vector<node_id> retiring{};  ///< former members that have yet to delete their replicas
 };
 
 /// A wait of the planner; see placement::wait_reason.

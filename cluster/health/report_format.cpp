@@ -1,7 +1,37 @@
 #include "cluster/health/report_format.hpp"
 
+#include <utility>
+
 #include "cluster/placement/format/field_rules.hpp"
 #include "codec/feature.hpp"
+
+namespace troupe::groups {
+
+void fields(auto& f, codec::is<node_contact> auto& m) {
+  f("node", m.node);
+  f("from_ms", m.from_ms);
+  f("to_ms", m.to_ms);
+}
+
+void fields(auto& f, codec::is<leader_change> auto& m) {
+  f("group", m.group, codec::as::binary{});
+  f("term", m.term);
+  f("from", m.from);
+  f("to", m.to);
+  f("arrival", m.arrival, codec::as::at_most{std::to_underlying(leader_arrival::returned)});
+  f("voters", m.voters, placement::node_list_rule);
+  f("lost_ms", m.lost_ms);
+  f("found_ms", m.found_ms);
+}
+
+void fields(auto& f, codec::is<history_report> auto& m) {
+  f("now_ms", m.now_ms);
+  f("contacts", m.contacts, codec::as::list{contacts_max, "contact", codec::as::tuple{3}});
+  f("changes_since_ms", m.changes_since_ms);
+  f("changes", m.changes, codec::as::list{leader_changes_max, "change", codec::as::tuple{8}});
+}
+
+}  // namespace troupe::groups
 
 namespace troupe::health {
 
@@ -204,6 +234,20 @@ raft::expected<node_report, codec::decode_error> decode_report(std::string_view 
   node_report report;
   as::tuple{16}.read(r, "report", report);
   return r.finish(std::move(report));
+}
+
+std::string encode_history(const groups::history_report& history) {
+  codec::field_writer w;
+  as::tuple{4}.write(w, history);
+  return std::move(w).take();
+}
+
+raft::expected<groups::history_report, codec::decode_error> decode_history(std::string_view bytes) {
+  codec::field_reader r(bytes);
+  groups::history_report history;
+  as::tuple{4}.read(r, "history", history);
+  if (!r.ok()) return raft::unexpected(r.error());
+  return history;
 }
 
 }  // namespace troupe::health

@@ -83,6 +83,7 @@ placed_group placed_group_of(const placement::group_record& group, const placeme
     if (group.move && !placement::has(group.settled_voters, id)) placed.move_targets.push_back(id);
   }
   if (group.move) placed.move_reason = placement::name_of(group.move->reason);
+  for (const auto& [id, order] : group.retiring) placed.retiring.push_back(id);
   if (led == nullptr) return placed;
   placed.bytes = led->bytes;
   placed.leader = led->leader;

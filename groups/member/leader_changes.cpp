@@ -1,55 +1,34 @@
 #include "groups/member/leader_changes.hpp"
 
-#include <deque>
-#include <mutex>
+#include <algorithm>
 #include <utility>
 
 #include "actors/system_clock.hpp"
 
 namespace troupe::groups {
-namespace {
-
-struct leader_change_list {
-  std::mutex guard;
-  std::deque<std::pair<raft::group_id, leader_change>> newest_first;
-};
-
-/// Never destroyed, because a node's threads may outlive main().
-leader_change_list& noted_leader_changes() {
-  static auto* const all = new leader_change_list;
-  return *all;
-}
-
-}  // namespace
 
 std::optional<leader_change> leader_pause_timer::changed(const raft::soft_state& soft,
+                                                         const node_history& history,
                                                          time_point now) {
-  has_leader_ = !soft.leader.is_none();
+  const bool had_leader = std::exchange(has_leader_, !soft.leader.is_none());
   if (!has_leader_) return std::nullopt;
   const auto former = std::exchange(leader_, soft.leader);
-  const auto former_term = std::exchange(term_, soft.term);
-  const auto since = std::exchange(last_contact_, now);
-  if (former.is_none() || former_term == soft.term) return std::nullopt;
-  return leader_change{soft.term, former, soft.leader,
-                       std::chrono::ceil<std::chrono::milliseconds>(now - since), system_now_ms()};
-}
-
-void note_leader_change(raft::group_id group, const leader_change& change) {
-  auto& all = noted_leader_changes();
-  const std::scoped_lock lock(all.guard);
-  if (all.newest_first.size() == leader_changes_max) all.newest_first.pop_back();
-  all.newest_first.emplace_front(group, change);
-}
-
-std::vector<leader_change> leader_changes_of(raft::group_id group) {
-  auto& all = noted_leader_changes();
-  const std::scoped_lock lock(all.guard);
-  std::vector<leader_change> found;
-  for (const auto& [id, change] : all.newest_first) {
-    if (id == group) found.push_back(change);
-    if (found.size() == listed_leader_changes_max) break;
-  }
-  return found;
+  const bool is_same_term = std::exchange(term_, soft.term) == soft.term;
+  const auto last_message = std::exchange(last_message_, now);
+  auto lost = std::exchange(last_contact_, now);
+  if (had_leader && is_same_term) return std::nullopt;
+  const auto ended = former == self_ ? std::nullopt : history.end_of_contact(former, last_message);
+  // A leader that was still working a heartbeat interval later would have sent a message.
+  if (ended) lost = std::max(last_message, std::min<time_point>({*ended, lost + heartbeat_, now}));
+  auto arrival = is_same_term ? leader_arrival::returned : leader_arrival::elected;
+  if (soft.leader == self_ && soft.term == offered_term_) arrival = leader_arrival::handed_over;
+  return leader_change{.term = soft.term,
+                       .from = former,
+                       .to = soft.leader,
+                       .arrival = arrival,
+                       .lost_ms = node_history::ms_of(lost),
+                       .found_ms = node_history::ms_of(now),
+                       .time_ms = system_now_ms()};
 }
 
 }  // namespace troupe::groups

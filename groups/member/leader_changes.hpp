@@ -1,62 +1,51 @@
-// leader_changes: measures the pause of each change of leader, and keeps the latest changes of this
-// process in memory, for the console. Independent of the core and of how they are shown.
-//
-// Limit: leader_changes_max for all groups together, so that an idle replica stores none. The
-// oldest is dropped.
+// leader_changes: measures the pause of each change of leader, for the node's history. Independent
+// of the core and of how changes are shown.
 #pragma once
 
 #include <chrono>
-#include <cstddef>
-#include <cstdint>
 #include <optional>
-#include <vector>
+#include <variant>
 
-#include "actors/result.hpp"
-#include "raft/output.hpp"
+#include "groups/tables/node_history.hpp"
+#include "raft/message.hpp"
+#include "raft/status.hpp"
 
 namespace troupe::groups {
 
-inline constexpr std::size_t leader_changes_max = 20'000;
-inline constexpr std::size_t listed_leader_changes_max = 10;
-
-struct leader_change {
-  raft::term term;  ///< of the new leader
-  raft::node_id from;
-  raft::node_id to;  ///< equals `from` if that leader was elected again
-  std::chrono::milliseconds pause{};
-  std::uint64_t time_ms = 0;  ///< of the end of the pause, by the system clock
-};
-
 /// A pause starts at the replica's last contact in the former leader's term. The time at which the
 /// replica gave that leader up would omit the election timeout, which is most of the pause if the
-/// leader hangs or is partitioned.
+/// leader hangs or is partitioned. A quiesced replica notices even later, so for it the node's
+/// contact with the leader's node counts.
 class leader_pause_timer {
  public:
-  using time_point = actors::clock::time_point;
+  using time_point = node_history::time_point;
 
-  explicit leader_pause_timer(raft::node_id self) : self_(self) {}
+  leader_pause_timer(raft::node_id self, std::chrono::milliseconds heartbeat)
+      : self_(self), heartbeat_(heartbeat) {}
 
-  void received(raft::node_id from, raft::term term, time_point now) {
-    if (term == term_ && (from == leader_ || leader_ == self_)) in_contact(now);
+  void received(const raft::message& m, time_point now) {
+    if (std::holds_alternative<raft::timeout_now>(m.body)) offered_term_ = next(m.term);
+    if (has_leader_ && m.term == term_ && (m.from == leader_ || leader_ == self_)) {
+      last_message_ = last_contact_ = now;
+    }
   }
-  /// Also for a quiesced group, in which the absence of messages is no pause.
-  void in_contact(time_point now) {
+  /// The group has been quiesced until now, so the absence of messages was no pause.
+  void was_dormant(time_point now) {
     if (has_leader_) last_contact_ = now;
   }
-  /// The change that this state completes. The first leader that a replica learns of is none.
-  std::optional<leader_change> changed(const raft::soft_state& soft, time_point now);
+  /// The change that this state completes, without the group's name, id and voters.
+  std::optional<leader_change> changed(const raft::soft_state& soft, const node_history& history,
+                                       time_point now);
 
  private:
   raft::node_id self_;
+  std::chrono::milliseconds heartbeat_;
   raft::node_id leader_;  ///< kept while the group has none, as is its term
   raft::term term_;
-  time_point last_contact_;
+  raft::term offered_term_;  ///< a leader has asked this replica to lead in it
+  time_point last_message_;
+  time_point last_contact_;  ///< that, or the end of a later quiescence
   bool has_leader_ = false;
 };
-
-/// These two are thread-safe.
-void note_leader_change(raft::group_id group, const leader_change& change);
-/// The latest listed_leader_changes_max, newest first.
-std::vector<leader_change> leader_changes_of(raft::group_id group);
 
 }  // namespace troupe::groups

@@ -135,23 +135,38 @@ void replica_status::log(const story_line& line) const {
 
 void replica_status::started(clock::time_point now) {
   leadership_.changed(replica_.core->soft(), false, false, now);  // without a leader from now on
+  began_with_log_ = !replica_.core->status().last.is_none();
+}
+
+void replica_status::note_leader(leader_change change) const {
+  const auto& spec = replica_.spec;
+  const bool leads = change.to == replica_.facts().self;
+  const bool is_first = change.from.is_none();
+  // The first leader of a kind's group is part of its creation.
+  if (leads && (!is_first || !spec.is_of_kind)) {
+    const auto pause_ms = is_first ? 0 : change.found_ms - change.lost_ms;
+    actors::note_event(actors::event_kind::election, is_first ? "" : to_string(change.from),
+                       spec.name, std::chrono::milliseconds(static_cast<std::int64_t>(pause_ms)));
+  }
+  // The first leader that a follower finds may have led all along, and a new group has lost none.
+  if (is_first && (!leads || !began_with_log_)) return;
+  change.group = spec.name;
+  change.id = spec.id;
+  change.voters = replica_.core->peers().voters;
+  replica_.node.history->note(std::move(change));
 }
 
 void replica_status::role_changed(const raft::soft_state& soft, bool is_last_leader_gone,
                                   clock::time_point now) {
   const bool votes = replica_.core->peers().is_voter(replica_.facts().self);
   if (const auto line = leadership_.changed(soft, votes, is_last_leader_gone, now)) log(*line);
-  const auto& spec = replica_.spec;
-  const auto change = pause_.changed(soft, now);
-  if (change) note_leader_change(spec.id, *change);
+  auto change = pause_.changed(soft, *replica_.node.history, now);
+  if (change) note_leader(*std::move(change));
   count_led_entries();
   counted_.reset();
   if (soft.role == raft::role::leader) {
-    if (spec.is_of_kind) counted_ = replica_.core->commit();
-    // The first leader of a kind's group is part of its creation.
-    if (!change && spec.is_of_kind) return;
-    return actors::note_event(actors::event_kind::election, change ? to_string(change->from) : "",
-                              spec.name, change ? change->pause : std::chrono::milliseconds{});
+    if (replica_.spec.is_of_kind) counted_ = replica_.core->commit();
+    return;
   }
   lag_.forget();
   if (soft.leader.is_none()) return;

@@ -39,11 +39,9 @@ class replica_status {
 
   void started(clock::time_point now);
   void applied(clock::duration took, clock::time_point now) { apply_times_.add(took, now); }
-  void received(const raft::message& m, clock::time_point now) {
-    pause_.received(m.from, m.term, now);
-  }
+  void received(const raft::message& m, clock::time_point now) { pause_.received(m, now); }
   /// The core's timers have been stopped until now.
-  void was_dormant(clock::time_point now) { pause_.in_contact(now); }
+  void was_dormant(clock::time_point now) { pause_.was_dormant(now); }
   /// `is_last_leader_gone`: the connection to the previous leader's node has closed.
   void role_changed(const raft::soft_state& soft, bool is_last_leader_gone, clock::time_point now);
   /// This leader is transferring leadership, so stepping down is not logged as a loss.
@@ -62,6 +60,7 @@ class replica_status {
  private:
   [[nodiscard]] std::string why_not_loaded(const founding_status& founding) const;
   void log(const story_line& line) const;
+  void note_leader(leader_change change) const;
   /// Brings the kind's count up to date. Doing that only on request keeps it off the write path.
   void count_led_entries() const;
 
@@ -72,7 +71,8 @@ class replica_status {
   const read_lag& read_lag_;
 
   leadership_story leadership_{replica_.facts().self, replica_.facts().election_timeout()};
-  leader_pause_timer pause_{replica_.facts().self};
+  leader_pause_timer pause_{replica_.facts().self, replica_.facts().heartbeat()};
+  bool began_with_log_ = false;
   follower_lag lag_;
   recent_longest apply_times_;
   /// While it leads the group of a kind: the last entry in that kind's count.

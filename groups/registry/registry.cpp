@@ -246,6 +246,7 @@ void close_link(registry_self self, raft::node_id node) {
   s.links->remove(node);
   if (link) dismiss(self, untyped(*link));
   s.facts->nodes->disconnected(node);
+  s.history->set_contact(node, false, self->clock().now());
 }
 
 void update_links(registry_self self) {

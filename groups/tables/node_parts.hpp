@@ -16,6 +16,7 @@
 #include "groups/tables/link_events.hpp"
 #include "groups/tables/local_groups.hpp"
 #include "groups/tables/node_figures.hpp"
+#include "groups/tables/node_history.hpp"
 #include "groups/tables/role_list.hpp"
 #include "groups/tables/size_counter.hpp"
 #include "persistence/log_store.hpp"
@@ -72,6 +73,7 @@ struct node_parts {
   std::shared_ptr<local_groups> groups = std::make_shared<local_groups>();
   std::shared_ptr<actors::peer_links> links = std::make_shared<actors::peer_links>();
   std::shared_ptr<link_events> link_changes = std::make_shared<link_events>();
+  std::shared_ptr<node_history> history = std::make_shared<node_history>();
   /// Like wake_now(), but may wait until the node has time for it; see replica_waker.
   std::function<void(const group_entry_ptr&)> wake_in_turn = [](const auto& e) { wake_now(*e); };
   /// None while it starts.

@@ -10,7 +10,6 @@
 
 #include "actors/recent_events.hpp"
 #include "actors/system_clock.hpp"
-#include "groups/member/leader_changes.hpp"
 #include "groups/requests/ask_all.hpp"
 #include "groups/requests/served_aside.hpp"
 #include "http/actors/app_tallies.hpp"
@@ -106,16 +105,17 @@ nlohmann::ordered_json own_activity(const activity_sources& from,
 }
 
 /// `node` has the status of one group, or of none if it has no replica.
-nlohmann::ordered_json describe_own_replica(const node_status& node) {
+nlohmann::ordered_json describe_own_replica(const node_status& node,
+                                            const groups::node_history& history) {
   if (node.groups.empty()) return nullptr;
   const auto& group = node.groups.front();
   auto changes = nlohmann::ordered_json::array();
-  for (const auto& change : groups::leader_changes_of(group.id)) {
+  for (const auto& change : history.successions_of(group.id)) {
     changes.push_back({{"term", change.term.value()},
                        {"from", change.from.value()},
                        {"to", change.to.value()},
                        {"time_ms", change.time_ms},
-                       {"pause_ms", change.pause.count()}});
+                       {"pause_ms", change.found_ms - change.lost_ms}});
   }
   auto replica = describe_group(node, group);
   replica["quiesced"] = group.core.quiesced;
@@ -124,14 +124,14 @@ nlohmann::ordered_json describe_own_replica(const node_status& node) {
 }
 
 /// Asking for a replica's status does not wake a quiesced group.
-void reply_with_activity(nlohmann::ordered_json activity, cluster_view& view,
+void reply_with_activity(nlohmann::ordered_json activity, const activity_sources& from,
                          const std::string& group, const completion& done) {
-  view.status_of(group, [done, has_group = !group.empty(),
-                         activity = std::move(activity)](const node_status& node) mutable {
+  from.view->status_of(group, [done, has_group = !group.empty(), history = from.history,
+                               activity = std::move(activity)](const node_status& node) mutable {
     for (const auto& [stage, took] : node.write_stages) {
       if (std::string_view(stage) == "total") activity["writes"] = took.counts;
     }
-    if (has_group) activity["replica"] = describe_own_replica(node);
+    if (has_group) activity["replica"] = describe_own_replica(node, *history);
     done(troupe::response{raft::bytes(json_answer(activity).body), {}, {}});
   });
 }
@@ -177,8 +177,7 @@ extension activity_extension(const std::shared_ptr<groups::neighbours>& peers,
       system, [from, started](const raft::bytes& group, const completion& done) {
         const auto uptime = std::chrono::duration_cast<std::chrono::milliseconds>(
             std::chrono::steady_clock::now() - started);
-        reply_with_activity(own_activity(from, uptime), *from.view, std::string(group.view()),
-                            done);
+        reply_with_activity(own_activity(from, uptime), from, std::string(group.view()), done);
       }));
   // The sources refer to the node, which must not own itself through `peers`.
   peers->serve(activity_part, [weak = std::weak_ptr(serve)](raft::bytes request, completion done) {

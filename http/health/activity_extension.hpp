@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "groups/tables/neighbours.hpp"
+#include "groups/tables/node_history.hpp"
 #include "http/actors/actors_extension.hpp"
 #include "http/wire/request_counts.hpp"
 
@@ -17,6 +18,7 @@ struct activity_sources {
   std::shared_ptr<const request_counts> requests;
   app_source apps;
   std::shared_ptr<cluster_view> view;
+  std::shared_ptr<const groups::node_history> history = std::make_shared<groups::node_history>();
 };
 
 /// Also serves this node's part to its peers, as long as the extension exists. It makes that in

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "cluster/health/cluster_picture.hpp"
+#include "http/health/outage_route.hpp"
 #include "http/health/overview_route.hpp"
 #include "http/health/verdict_json.hpp"
 #include "http/metrics/families.hpp"
@@ -138,6 +139,7 @@ extension health_extension(const surveyor_ptr& surveyor) {
       });
     });
     add_overview_route(routes, surveyor);
+    add_outage_route(routes, surveyor);
     routes.add("GET", "/admin/v1/nodes/{id}/can-stop",
                [surveyor](const exchange_ptr& call, const std::string& id) {
                  show_stop(surveyor, call, id);

@@ -81,6 +81,9 @@ struct dialer_rig {
     actors::dialer_events on;
     on.up = [this](auto, const auto&) { ++ups; };
     on.down = [this](auto, const auto&) { ++downs; };
+    on.contact = [this](bool is_up, auto since) {
+      contacts.emplace_back(is_up, std::chrono::steady_clock::now() - since);
+    };
     on.silent = [this] {
       ++silences;
       pings_when_silent = far.pings;
@@ -118,6 +121,7 @@ struct dialer_rig {
   std::size_t downs = 0;
   std::size_t silences = 0;
   std::size_t pings_when_silent = 0;
+  std::vector<std::pair<bool, std::chrono::nanoseconds>> contacts;  ///< and how long ago
   std::unique_ptr<actors::peer_dialer> dialer;
 };
 
@@ -140,6 +144,16 @@ TEST_CASE("who leaves the pings of suspect_after unanswered is silent, once, and
   CHECK(r.silences == 1);
   CHECK(r.downs == 0);
   CHECK(r.far.connections == 1);
+}
+
+TEST_CASE("a contact ends with the last frame before a silence, and begins with the next one") {
+  dialer_rig r(20ms);
+  r.far.answers = false;
+  REQUIRE(r.run_until([&] { return r.silences == 1; }));
+  r.far.say(codec::frame_kind::replies);
+  REQUIRE(r.run_until([&] { return r.contacts.size() >= 3; }));
+  CHECK((r.contacts[0].first && !r.contacts[1].first && r.contacts[2].first));
+  CHECK(r.contacts[1].second >= 20ms);
 }
 
 TEST_CASE("whatever is heard ends the silence, and a new one is told again") {

@@ -61,6 +61,11 @@ duration network::latency() {
   return std::chrono::microseconds{200} + world_.up_to(std::chrono::milliseconds{2});
 }
 
+bool network::is_blocked(const codec::hello& link) const {
+  return world_.is_cut(link.node, link.target) || world_.is_paused(link.node) ||
+         world_.is_paused(link.target);
+}
+
 // ---- connecting ---------------------------------------------------------------------------------
 
 void network::listen(const codec::hello_reply& identity,
@@ -79,8 +84,8 @@ void network::connect(const dialer_ptr& from) {
   if (from->is_stopped) return;
   const auto line = std::make_shared<connection>(*this, from);
   auto& hello = line->hello;
-  if (world_.is_cut(hello.node, hello.target)) {
-    return world_.after(world_.election_timeout(), [this, from] { retry(from); });
+  if (is_blocked(hello)) {
+    return world_.after_on(hello.node, world_.election_timeout(), [this, from] { retry(from); });
   }
   const auto target = listeners_.find(hello.target);
   if (target == listeners_.end()) return retry(from);
@@ -106,6 +111,7 @@ void network::greeted(const connection_ptr& line, const codec::hello_reply& repl
     is_up = from.events.accept(reply);
     if (!is_up) return;
     from.up = line;
+    from.events.contact(true, std::chrono::steady_clock::now());
     from.events.up(++from.number, reply);
   });
   if (!is_up) closed(line);
@@ -157,12 +163,16 @@ void network::receive(const connection_ptr& line, std::string_view frames) {
 
 void network::break_line(const connection_ptr& line, bool is_silent) {
   if (std::exchange(line->is_broken, true)) return;
-  world_.after(is_silent ? 4 * world_.election_timeout() : latency(),
-               [this, line] { closed(line); });
+  const auto dialing = line->hello.node;
+  world_.after_on(dialing, is_silent ? 4 * world_.election_timeout() : latency(),
+                  [this, line] { closed(line); });
   if (!is_silent) return;
-  world_.after(line->from->options.suspect_after, [this, line] {
+  world_.after_on(dialing, line->from->options.suspect_after, [this, line, since = world_.now()] {
     if (line->from->is_stopped || line->from->up.lock() != line) return;
-    world_.enter(line->hello.node, [&] { line->from->events.silent(); });
+    world_.enter(line->hello.node, [&] {
+      line->from->events.contact(false, std::chrono::steady_clock::now() - (world_.now() - since));
+      line->from->events.silent();
+    });
   });
 }
 
@@ -170,7 +180,10 @@ void network::closed(const connection_ptr& line) {
   auto& from = *line->from;
   if (std::erase(lines_, line) == 0 || from.is_stopped) return;
   if (std::exchange(from.up, {}).lock()) {
-    world_.enter(line->hello.node, [&] { from.events.down(from.number, "closed"); });
+    world_.enter(line->hello.node, [&] {
+      from.events.contact(false, std::chrono::steady_clock::now());
+      from.events.down(from.number, "closed");
+    });
   }
   retry(line->from);
 }
@@ -196,7 +209,7 @@ void network::stop(node_id id, bool is_silent) {
 
 void network::links_changed() {
   for (const auto& line : lines_) {
-    if (world_.is_cut(line->hello.node, line->hello.target)) break_line(line, true);
+    if (is_blocked(line->hello)) break_line(line, true);
   }
 }
 

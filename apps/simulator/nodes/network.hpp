@@ -25,7 +25,7 @@ class network {
 
   /// The node's process has ended. If `is_silent`, its peers have to find that out by timeouts.
   void stop(node_id id, bool is_silent);
-  /// Breaks the connections that the world has cut.
+  /// Breaks the connections that the world has cut, and those of paused nodes.
   void links_changed();
   [[nodiscard]] std::uint64_t digest() const { return digest_; }
 
@@ -41,6 +41,7 @@ class network {
   using connection_ptr = std::shared_ptr<connection>;
 
   duration latency();
+  [[nodiscard]] bool is_blocked(const codec::hello& link) const;
   void connect(const dialer_ptr& from);
   void greeted(const connection_ptr& line, const codec::hello_reply& reply);
   void carry(const connection_ptr& line, bool is_reply, std::string bytes);

@@ -201,6 +201,7 @@ node_world::node_world(std::uint64_t seed, std::chrono::milliseconds election_ti
 
 void node_world::stop_all() {
   spdlog::set_level(spdlog::level::off);
+  paused_.clear();
   for (const auto id : running()) network_->stop(id, true);
   hosts_.clear();
 }
@@ -217,6 +218,13 @@ void node_world::after(duration delay, std::function<void()> event) {
   events_.emplace(now_ + delay, std::move(event));
 }
 
+void node_world::after_on(node_id id, duration delay, std::function<void()> event) {
+  after(delay, [this, id, due = std::move(event)] {
+    if (!is_paused(id)) return due();
+    paused_.at(id).push_back(due);
+  });
+}
+
 void node_world::pass(duration time, const bool& is_interrupted) {
   const auto end = now_ + time;
   while (failure_.empty()) {
@@ -224,7 +232,7 @@ void node_world::pass(duration time, const bool& is_interrupted) {
     auto next = events_.empty() ? duration::max() : events_.begin()->first;
     host* first = nullptr;
     for (const auto& [id, each] : hosts_) {
-      if (each->due() >= next) continue;
+      if (each->due() >= next || is_paused(id)) continue;
       next = each->due();
       first = each.get();
     }
@@ -280,6 +288,20 @@ void node_world::crash(node_id id) {
   if (loses_power) hosts_.at(id)->lose_states();
 }
 
+void node_world::pause(node_id id) {
+  note("node " + to_string(id) + " is paused");
+  paused_.try_emplace(id);
+  network_->links_changed();
+}
+
+void node_world::resume(node_id id) {
+  note("node " + to_string(id) + " resumes");
+  const auto waiting = std::move(paused_.at(id));
+  paused_.erase(id);
+  enter(id, [] {});  // its overdue timers are now due in the future
+  for (const auto& event : waiting) event();
+}
+
 void node_world::erase_disk(node_id id) {
   note("node " + to_string(id) + " loses its disk");
   hosts_.erase(id);
@@ -303,7 +325,7 @@ void node_world::roll_back(node_id id, const disk_image& image) {
 node_set node_world::running() const {
   node_set ids;
   for (const auto& [id, each] : hosts_) {
-    if (each->running() != nullptr) ids.insert(id);
+    if (each->running() != nullptr && !is_paused(id)) ids.insert(id);
   }
   return ids;
 }

@@ -12,6 +12,7 @@
 #include <set>
 #include <stdexcept>
 #include <string>
+#include <vector>
 
 #include "persistence/memory_state.hpp"
 #include "troupe/node.hpp"
@@ -51,6 +52,8 @@ class node_world {
 
   [[nodiscard]] duration now() const { return now_; }
   void after(duration delay, std::function<void()> event);
+  /// The same, but it waits while the node is paused.
+  void after_on(node_id id, duration delay, std::function<void()> event);
   /// Throws the first violation. Ends early once `is_interrupted` is true.
   void pass(duration time, const bool& is_interrupted = false);
   [[nodiscard]] std::chrono::milliseconds election_timeout() const { return election_timeout_; }
@@ -77,6 +80,11 @@ class node_world {
   void start(node_id id, const node_setup& setup, node_set listed, bool joins);
   /// Half of the time the power fails: connections stay open, and the state is lost.
   void crash(node_id id);
+  /// Its clocks go on, but nothing runs on it, and it does not count as running. Its connections
+  /// time out. Only resume() may follow.
+  void pause(node_id id);
+  void resume(node_id id);
+  [[nodiscard]] bool is_paused(node_id id) const { return paused_.contains(id); }
   /// The node must not be running.
   void erase_disk(node_id id);
   void set_disk(node_id id, disk_state state);
@@ -124,6 +132,7 @@ class node_world {
   std::string failure_;
   std::set<std::pair<node_id, node_id>> cuts_;
   std::multimap<duration, std::function<void()>> events_;
+  std::map<node_id, std::vector<std::function<void()>>> paused_;  ///< with the events that wait
   std::unique_ptr<network> network_;
   std::map<node_id, std::unique_ptr<host>> hosts_;
 };

@@ -1,7 +1,7 @@
 # Real nodes in virtual time, from seeds: see README.md.
 troupe_unit(world relay_app world)
-troupe_unit(operator COLD advice bank_ledger cluster incidents ledger main quotas tenants transfers
-            worker_fleet workers)
+troupe_unit(operator COLD advice bank_ledger cluster incidents ledger main outages quotas tenants
+            transfers worker_fleet workers)
 file(GLOB sources CONFIGURE_DEPENDS *.cpp)
 # Objects, because the mutation tests link them too.
 add_library(troupe_cluster_incidents OBJECT ${sources})
@@ -22,6 +22,8 @@ add_test(NAME "simulation_cluster: an idle leader whose disk is full hands over"
          COMMAND troupe_simulate_cluster --seeds 651)
 add_test(NAME "simulation_cluster: a shard starts while its leader's directory is behind"
          COMMAND troupe_simulate_cluster --seeds 921)
+add_test(NAME "simulation_cluster: the reported outage is what has happened"
+         COMMAND troupe_simulate_cluster --seeds 1..30 --only outages)
 foreach(incident broken_link changing_members churning_tenants forgotten_pause full_disk
                  hanging_disk idle_directory leased_tenant lost_machine lost_workers never_started
                  racing_workers removed_processor removed_tenant removed_worker_app rolled_back_node

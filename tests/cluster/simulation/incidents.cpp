@@ -6,6 +6,7 @@
 #include "codec/group_name.hpp"
 #include "node/node_membership.hpp"
 #include "tests/cluster/simulation/advice.hpp"
+#include "tests/cluster/simulation/outages.hpp"
 #include "tests/cluster/simulation/quotas.hpp"
 #include "tests/cluster/simulation/tenants.hpp"
 #include "tests/cluster/simulation/transfers.hpp"
@@ -536,6 +537,7 @@ constexpr auto all_incidents = std::to_array<incident>({
     {"changing_members", changing_members, false, fleet_need::any, true, true},
     {"pinned_members", pinned_members, false, fleet_need::any, true, true},
     {"replaced_disk", replaced_disk, false, fleet_need::any, true, true},
+    {"outages", compare_outages, false, fleet_need::without, true},
     {"churning_banks", churning_banks},
 });
 
@@ -543,6 +545,11 @@ constexpr auto all_incidents = std::to_array<incident>({
 
 std::span<const incident> incidents() {
   return all_incidents;
+}
+
+/// `outages` needs to know all that has happened to the cluster, so it runs only by itself.
+std::size_t drawn_incident_count() {
+  return all_incidents.size() - 2;
 }
 
 const incident& banks_incident() {

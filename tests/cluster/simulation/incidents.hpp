@@ -21,8 +21,9 @@ struct incident {
   bool needs_leases = false;
 };
 
-/// All of them. The last is banks_incident().
+/// All of them. A seed draws only from the first drawn_incident_count().
 std::span<const incident> incidents();
+std::size_t drawn_incident_count();
 /// It needs the kind `bank`, so no seed draws it: it follows the others if there are banks.
 const incident& banks_incident();
 

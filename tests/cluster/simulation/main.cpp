@@ -64,7 +64,7 @@ std::optional<arguments> read_arguments(const std::vector<std::string_view>& wor
 std::uint64_t run_seed(std::uint64_t seed, const arguments& wanted, std::string& story) {
   cluster c(seed, wanted.is_verbose);
   const auto draw = [&]() -> const incident& {
-    return wanted.only != nullptr ? *wanted.only : incidents()[c.w.below(incidents().size() - 1)];
+    return wanted.only != nullptr ? *wanted.only : incidents()[c.w.below(drawn_incident_count())];
   };
   const auto& first = draw();
   const auto& second = draw();
