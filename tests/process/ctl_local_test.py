@@ -165,7 +165,7 @@ class LocalTest(unittest.TestCase):
         self.disturb("kill", "3")
         self.command("local", "pause", "3", code=1)
         healed = self.disturb("heal", "--data-dir", str(self.directory / "troupe-data"))
-        self.assertIn(healed["groups"]["kv"]["leader"], (1, 2, 3))
+        self.assertEqual(healed["groups"], {})  # No node remembers the outage.
         self.assertEqual(self.command("kv", "get", "hello"), "world")
 
     def test_a_lasting_fault_names_the_command_that_undoes_it(self) -> None:
@@ -228,7 +228,7 @@ class LocalTest(unittest.TestCase):
                 self.assertEqual(len(self.pids), nodes)
                 for fault in ("kill", "pause", "isolate"):
                     groups = self.disturb(fault, str(nodes))["groups"]
-                    has_quorum = groups.get("kv", {"quorum": True})["quorum"]
+                    has_quorum = groups is not None and groups.get("kv", {"quorum": True})["quorum"]
                     self.assertEqual(has_quorum, nodes > 2 or (nodes, fault) == (1, "isolate"))
                     if has_quorum:
                         self.command("kv", "put", "during", fault)
@@ -258,6 +258,16 @@ class LocalTest(unittest.TestCase):
             process = self.start(TROUPED="")
             self.assertEqual(len(self.pids), 2)
             self.assertEqual(self.command("group", "query", "tenant:acme", ""), "note")
+            self.stop(process)
+
+    def test_an_edited_node_count_may_have_blanks_around_it(self) -> None:
+        self.options = ("--nodes", "1")
+        self.stop(self.start())
+        self.options = ()
+        for edited in (b"1\r\n", b"1 \n\n", b"\xef\xbb\xbf\n1"):
+            (self.directory / "troupe-data/local-nodes").write_bytes(edited)
+            process = self.start()
+            self.assertEqual(len(self.pids), 1)
             self.stop(process)
 
     def test_a_failed_first_start_is_not_remembered(self) -> None:

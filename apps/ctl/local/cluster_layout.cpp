@@ -5,8 +5,10 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
+#include <utility>
 
 #include "cluster/health/shell_word.hpp"
+#include "codec/saved_text.hpp"
 
 namespace troupe::apps::local {
 namespace {
@@ -30,7 +32,11 @@ std::optional<std::string> read_option(const std::string& file) {
   std::string value;
   std::ifstream stored(file);
   std::getline(stored, value, '\0');
-  if (value.ends_with('\n')) value.pop_back();
+  // An error asks the user to edit such a file, and editors add blanks and a byte order mark.
+  if (auto saved = codec::decode_saved_text(value); !saved.fault) value = std::move(saved.text);
+  constexpr const char* blanks = " \t\r\n";
+  value.erase(value.find_last_not_of(blanks) + 1);
+  value.erase(0, value.find_first_not_of(blanks));
   return value;
 }
 

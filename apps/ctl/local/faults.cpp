@@ -13,44 +13,101 @@ namespace {
 
 constexpr std::chrono::milliseconds survey_interval{10};
 constexpr std::size_t groups_shown_max = 10;
+/// The server may wait three times 2 s for a node that has just been paused.
+constexpr std::chrono::seconds outage_timeout{10};
 
 std::string headline(const std::string& action, int id) {
   if (action == "heal") return "healed the cluster";
   return action + (action.ends_with('e') ? "d" : "ed") + " node " + std::to_string(id);
 }
 
-/// scripts/demo.sh reads this text.
-std::string describe_outcome(const group_outcome& group) {
-  if (!group.has_quorum) return "no quorum; writes are paused until more nodes return";
-  if (!group.resumed_after) return "no leader";
-  return "node " + std::to_string(group.leader) +
-         (group.was_writable ? " is the new leader; writes paused for "
-                             : " is the leader; writes resumed after ") +
-         std::to_string(group.resumed_after->count()) + " ms";
+/// Null if no node is left to ask, or if it does not report outages to this user.
+raft::expected<nlohmann::json, failure> ask_for_outage(const session& s, cluster_status nodes,
+                                                       const cluster_status& before, int victim) {
+  // A node that has just returned may not reach all others yet.
+  std::ranges::stable_partition(nodes, [&](const node_status& node) {
+    const auto* old = find_node(before, node.id);
+    return node.id != victim && old != nullptr && !old->is_disturbed();
+  });
+  const auto asked = std::ranges::find_if(nodes, [&s](const node_status& node) {
+    return !node.is_disturbed() && !readiness_of(s, node).is_removed;
+  });
+  if (asked == nodes.end()) return nlohmann::json();
+  const http_request request{"GET", "/admin/v1/outage?limit=1000000", {}, {}};
+  const auto answer = s.client.ask(asked->endpoint, request, outage_timeout);
+  if (!answer) return raft::unexpected(answer.error());
+  if (answer->status == 403 || answer->status == 404) return nlohmann::json();
+  if (answer->status != 200) return raft::unexpected(failure_of(request, *answer));
+  return read_json<nlohmann::json>(answer->body).value;
 }
 
-/// The group that the user has named comes first, and then those with the longest pause.
-std::string describe_groups(const failover_watch& watch, const std::string& named) {
-  std::vector<std::pair<std::string, group_outcome>> all(watch.affected().begin(),
-                                                         watch.affected().end());
-  std::ranges::stable_sort(all, std::greater{}, [&](const auto& each) {
-    return std::pair(each.first == named,
-                     each.second.resumed_after.value_or(std::chrono::milliseconds::max()));
-  });
+/// Empty once the outage has what the launcher has done, and each group with a quorum has a leader.
+std::string awaited_in(const nlohmann::json& found, const cluster_status& nodes) {
+  if (found.is_null()) return {};
+  for (const auto& id : found.at("reachable")) {
+    const auto* node = find_node(nodes, id.get<int>());
+    if (node != nullptr && node->is_disturbed()) return node->name() + " still seems reachable";
+  }
+  for (const auto& absent : found.at("nodes")) {
+    const auto* node = find_node(nodes, absent.at("id").get<int>());
+    if (node != nullptr && !node->is_disturbed() && absent.at("state") == "unreachable") {
+      return node->name() + " is unreachable";
+    }
+  }
+  for (const auto& group : found.at("groups")) {
+    if (group.at("quorum") == true && group.at("leader").is_null()) {
+      return cell(group.at("name")) + " has no leader";
+    }
+  }
+  return {};
+}
+
+const nlohmann::json& paused_groups_of(const nlohmann::json& found) {
+  static const auto none = nlohmann::json::array();
+  return found.is_null() ? none : found.at("groups");
+}
+
+/// Without the pauses that had ended before the command. The group that the user has named comes
+/// first.
+std::vector<nlohmann::json> affected_groups(const nlohmann::json& found,
+                                            const nlohmann::json& before,
+                                            const std::string& named) {
+  std::map<std::string, nlohmann::json> terms;
+  for (const auto& group : paused_groups_of(before)) {
+    terms[cell(group.at("name"))] = group.at("term");
+  }
+  std::vector<nlohmann::json> affected;
+  for (const auto& group : paused_groups_of(found)) {
+    const auto name = cell(group.at("name"));
+    if (!group.at("term").is_null() && group.at("term") == terms[name]) continue;
+    affected.insert(name == named ? affected.begin() : affected.end(), group);
+  }
+  return affected;
+}
+
+/// scripts/demo.sh reads this text.
+std::string describe_outcome(const nlohmann::json& group) {
+  if (group.at("quorum") == false) return "no quorum; writes are paused until more nodes return";
+  if (group.at("leader").is_null()) return "no leader";
+  const auto& pause_ms = group.at("paused_ms");
+  return "node " + cell(group.at("leader")) + " is the new leader" +
+         (pause_ms.is_null() ? "" : "; writes paused for " + cell(pause_ms) + " ms");
+}
+
+std::string describe_groups(const std::vector<nlohmann::json>& all) {
   std::string text;
   for (std::size_t i = 0; i < all.size(); ++i) {
     if (i == groups_shown_max) return text + "\n  and " + std::to_string(all.size() - i) + " more";
-    text += "\n  " + all[i].first + ": " + describe_outcome(all[i].second);
+    text += "\n  " + cell(all[i].at("name")) + ": " + describe_outcome(all[i]);
   }
   return text;
 }
 
-nlohmann::json groups_as_json(const failover_watch& watch) {
+nlohmann::json groups_as_json(const std::vector<nlohmann::json>& affected) {
   auto all = nlohmann::json::object();
-  for (const auto& [name, group] : watch.affected()) {
-    all[name] = {{"quorum", group.has_quorum}, {"leader", nullptr}, {"paused_ms", nullptr}};
-    if (!group.resumed_after) continue;
-    all[name].update({{"leader", group.leader}, {"paused_ms", group.resumed_after->count()}});
+  for (const auto& group : affected) {
+    auto& shown = all[cell(group.at("name"))];
+    for (const auto* key : {"quorum", "leader", "paused_ms"}) shown[key] = group.at(key);
   }
   return all;
 }
@@ -98,8 +155,14 @@ fault_injector::survey fault_injector::look(const cluster_status& nodes) {
       continue;
     }
     const auto body = read_json<nlohmann::json>(answer->body).value;
-    add_views(seen.groups, body, nodes);
     for (const auto& group : body.at("groups")) {
+      group_leader named{group.at("term").get<std::uint64_t>()};
+      if (!group.at("leader").is_null()) named.node = group.at("leader").at("id").get<int>();
+      // Only a leader that the launcher did not start is taken from a follower's report.
+      if (group.at("role") != "leader" && find_node(nodes, named.node) != nullptr) named.node = 0;
+      // The highest term counts, because a resumed node may still believe that it leads.
+      auto& known = seen.groups[cell(group.at("name"))];
+      if (named.term > known.term || (named.term == known.term && known.node == 0)) known = named;
       for (const auto& problem : group.value("problems", nlohmann::json::array())) {
         const auto kind = cell(problem.at("kind"));
         if (kind != "diverged" && kind != "no_majority" && kind != "replies_differ") continue;
@@ -122,7 +185,7 @@ raft::expected<std::string, failure> fault_injector::find_led_group(const std::s
   auto group = seen.groups.contains(name) ? name : name + ":0";
   if (!seen.groups.contains(group)) return rejected("no running node has a group or app " + name);
   const auto deadline = cluster_client::clock::now() + session_.client.timeout();
-  while (seen.groups[group].leader == 0) {
+  while (seen.groups[group].node == 0) {
     if (cluster_client::clock::now() > deadline) return rejected(group + " has no leader");
     std::this_thread::sleep_for(5 * survey_interval);
     seen = look(nodes);
@@ -130,34 +193,36 @@ raft::expected<std::string, failure> fault_injector::find_led_group(const std::s
   return group;
 }
 
-std::string fault_injector::follow(failover_watch& watch, const cluster_status& before, int victim,
-                                   cluster_client::clock::time_point start) {
-  const bool had_all_nodes = std::ranges::none_of(before, &node_status::is_disturbed);
+std::string fault_injector::follow(const cluster_status& before, int victim,
+                                   nlohmann::json& found) {
+  const auto start = cluster_client::clock::now();
   for (const auto deadline = recovery_deadline(session_);;) {
     const auto nodes = send_command(launcher_, "status");
     if (!nodes) return nodes.error().message;
-    const auto seen = look(*nodes);
-    const auto now = cluster_client::clock::now();
-    const auto elapsed = std::chrono::ceil<std::chrono::milliseconds>(now - start);
-    // A leader that has just lost its quorum looks unchanged while the others are still starting.
-    if (seen.obstacle.empty() || had_all_nodes) watch.observe(seen.groups, *nodes, elapsed);
-    if (seen.obstacle.empty()) watch.forget_missing(seen.groups);
-    auto obstacle = watch.pending().empty() ? seen.obstacle : watch.pending() + " has no leader";
-    const bool can_be_ready =
-        has_majority(*nodes) && std::ranges::all_of(watch.affected(), [](const auto& each) {
-          return each.second.has_quorum;
-        });
+    // Before the outage, which then has all that these nodes did to become ready.
+    std::string unready;
     for (const auto& node : *nodes) {
       const auto* old = find_node(before, node.id);
       if (old == nullptr || node.exits > old->exits) {
         return node.name() + " has exited; see " + node.log;
       }
       const bool has_returned = !node.is_disturbed() && (old->is_disturbed() || node.id == victim);
-      if (obstacle.empty() && has_returned && can_be_ready) {
-        obstacle = readiness_of(session_, node).obstacle;
-      }
+      if (unready.empty() && has_returned) unready = readiness_of(session_, node).obstacle;
     }
+    auto obstacle = look(*nodes).obstacle;
+    if (obstacle.empty()) {
+      const auto asked = ask_for_outage(session_, *nodes, before, victim);
+      if (asked) found = *asked;
+      obstacle = asked ? awaited_in(found, *nodes) : asked.error().message;
+    }
+    const auto has_quorum = [](const nlohmann::json& group) { return group.at("quorum") == true; };
+    const auto& paused = paused_groups_of(found);
+    const bool can_be_ready =
+        has_majority(*nodes) && std::all_of(paused.begin(), paused.end(), has_quorum);
+    if (obstacle.empty() && can_be_ready) obstacle = unready;
+    const auto now = cluster_client::clock::now();
     if (obstacle.empty() || now > deadline) return obstacle;
+    const auto elapsed = std::chrono::ceil<std::chrono::milliseconds>(now - start);
     std::this_thread::sleep_for(std::max(survey_interval, elapsed / 20));
   }
 }
@@ -165,6 +230,7 @@ std::string fault_injector::follow(failover_watch& watch, const cluster_status& 
 outcome fault_injector::apply(const std::string& action, const std::string& target) {
   const auto before = send_command(launcher_, "status");
   if (!before) return raft::unexpected(before.error());
+  const auto earlier = ask_for_outage(session_, *before, *before, 0);
   auto seen = look(*before);
   int id = static_cast<int>(std::strtol(target.c_str(), nullptr, 10));
   std::string named;
@@ -172,16 +238,16 @@ outcome fault_injector::apply(const std::string& action, const std::string& targ
     const auto group = find_led_group(target.substr(leader_prefix.size()), *before, seen);
     if (!group) return raft::unexpected(group.error());
     named = *group;
-    id = seen.groups.at(named).leader;
+    id = seen.groups.at(named).node;
   }
 
   const bool has_no_link = action == "isolate" && before->size() == 1;
   const int victim = action == "resume" || has_no_link ? 0 : id;
-  failover_watch watch(seen.groups, *before, victim);
-  const auto start = cluster_client::clock::now();
   const auto after = send_command(launcher_, action, id);
   if (!after) return raft::unexpected(after.error());
-  const auto obstacle = follow(watch, *before, victim, start);
+  nlohmann::json found;
+  const auto obstacle = follow(*before, victim, found);
+  const auto affected = affected_groups(found, earlier ? *earlier : nlohmann::json(), named);
   if (action == "isolate" && !has_no_link) await_not_ready(session_, *find_node(*after, id));
 
   auto text = headline(action, id) + (named.empty() ? "" : ", the leader of " + named);
@@ -194,14 +260,16 @@ outcome fault_injector::apply(const std::string& action, const std::string& targ
     text += "\n  showing leaders needs an administrator's token; see troupectl login";
   } else if (std::ranges::all_of(*after, &node_status::is_disturbed)) {
     text += "\n  no node is left; writes are paused until a majority returns";
-  } else if (watch.affected().empty() && victim != 0 && obstacle.empty()) {
+  } else if (affected.empty() && victim != 0 && obstacle.empty() && !found.is_null() &&
+             !found.at("recovered").is_null()) {
     text += "\n  it led no group; writes continue";
   }
+  const auto groups = found.is_null() ? nlohmann::json() : groups_as_json(affected);
   static_cast<void>(report(session_,
                            {{"action", action},
                             {"node", id == 0 ? nlohmann::json() : nlohmann::json(id)},
-                            {"groups", seen.is_denied ? nlohmann::json() : groups_as_json(watch)}},
-                           text + describe_groups(watch, named)));
+                            {"groups", groups}},
+                           text + describe_groups(affected)));
   std::cout.flush();
   if (!obstacle.empty()) return rejected("the cluster has not recovered: " + obstacle);
   return {};

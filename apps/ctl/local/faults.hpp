@@ -1,11 +1,13 @@
-// faults: disturbs a local cluster through its launcher, and prints what followed. Reads the nodes'
-// ordinary routes, and signals no process itself.
+// faults: disturbs a local cluster through its launcher, and prints what followed. That is the
+// server's outage, which the console's map shows too. Signals no process itself.
 #pragma once
 
+#include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 
-#include "apps/ctl/local/failover_watch.hpp"
+#include "apps/ctl/local/control.hpp"
 
 namespace troupe::apps::local {
 
@@ -27,8 +29,12 @@ class fault_injector {
   [[nodiscard]] const std::set<std::string>& differences() const { return differences_; }
 
  private:
+  struct group_leader {
+    std::uint64_t term = 0;
+    int node = 0;  ///< 0 unless it is undisturbed
+  };
   struct survey {
-    group_views groups;
+    std::map<std::string, group_leader> groups;
     std::string obstacle;    ///< why an undisturbed node is missing
     bool is_denied = false;  ///< the nodes need an administrator's token
   };
@@ -37,9 +43,8 @@ class fault_injector {
   /// Waits for the group, or the app's first shard, to have a leader. Returns the group's name.
   raft::expected<std::string, failure> find_led_group(const std::string& name,
                                                       const cluster_status& nodes, survey& seen);
-  /// Returns what it waited for in vain, or empty.
-  std::string follow(failover_watch& watch, const cluster_status& before, int victim,
-                     cluster_client::clock::time_point start);
+  /// Returns what it waited for in vain, or empty. `found` gets the last outage, or null.
+  std::string follow(const cluster_status& before, int victim, nlohmann::json& found);
 
   const session& session_;
   std::string launcher_;
