@@ -8,7 +8,7 @@ import { h } from "./page.js";
 /** @typedef {{calls: number[], errors: number, backlog: number}} Totals */
 /**
  * @typedef {{kind: string, time_ms: number, value: string, subjects: string[], count: number,
- * last_ms?: number, pause_ms?: number}} NodeEvent
+ * last_ms?: number}} NodeEvent
  */
 /**
  * @typedef {{id: number, uptime_ms: number, total: Totals, apps: Record<string, Totals>, events:

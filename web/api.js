@@ -397,6 +397,8 @@ export const cluster = {
    * @returns {Promise<import("./overview.js").Overview>}
    */
   overview: (selection) => json("GET", "/admin/v1/overview", selection),
+  /** @returns {Promise<import("./pages/map_failover.js").Outage>} */
+  outage: () => json("GET", "/admin/v1/outage", { limit: 0 }),
   /** This node's replicas. Those of kinds are listed only if they need attention. */
   groups: () => json("GET", "/admin/v1/groups", { kinds: "summary" }),
   /** @param {string} name */

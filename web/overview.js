@@ -3,7 +3,7 @@ import { cluster } from "./api.js";
 
 /**
  * @typedef {{groups: number, missing_replica: number, leaderless: number, moving: number, bytes:
- * number, writes_per_second: number | null}} Counts
+ * number, unmeasured: number, writes_per_second: number | null}} Counts
  */
 /** @typedef {Counts & {name: string}} NamedCounts of a kind or an app */
 /**
@@ -14,13 +14,13 @@ import { cluster } from "./api.js";
  * @typedef {{name: string, kind?: string, app?: string, leader: number | null, voters: number[],
  * learners?: number[], out_of_service?: number[], arriving?: number[], leaving?: number[], move?:
  * string, leaderless?: boolean, bytes: number, writes_per_second: number | null, catching_up?:
- * number[], quota?: Quota}} GroupRow
+ * number[], quota?: Quota, unmeasured?: boolean}} GroupRow
  */
 /**
  * @typedef {{id: number, state: string, zone: string, weight: number, joining: boolean, draining:
  * boolean, lost: boolean, replicas: number, leaders: number, arriving: number, leaving: number,
  * bytes: number, disk_bytes: number | null, disk_free_bytes: number | null, catching_up: number,
- * entries_behind: number | null}} NodeShare
+ * entries_behind: number | null, unmeasured: number}} NodeShare
  */
 /** @typedef {{reason: string, node: number | null, count: number, groups: string[]}} Wait */
 /**

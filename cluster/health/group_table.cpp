@@ -104,6 +104,7 @@ group_row row_of(const cluster_picture& cluster, const std::string& name) {
   if (best != nullptr) row.leader = present_leader(cluster, name, *best);
   if (placed != nullptr) {
     row.bytes = placed->bytes;
+    row.is_measured = !placed->leader.is_none();
     if (row.leader.is_none()) row.leader = placed->leader;
   }
   add_members(row, cluster, placed, best);

@@ -38,6 +38,8 @@ struct group_row {
   /// The members that are catching up, each with the committed entries that it has yet to apply.
   std::map<node_id, std::uint64_t> catching_up{};
   std::optional<quota_report> quota{};  ///< if it has a limit
+
+  bool is_measured = false;  ///< its leader has reported `bytes`
 };
 
 /// Without the directory. First the groups that are on every node, and then by app or kind: shards

@@ -77,6 +77,7 @@ struct group_counts {
   std::uint64_t leaderless = 0;
   std::uint64_t moving = 0;
   std::uint64_t bytes = 0;
+  std::uint64_t unmeasured = 0;
   std::optional<double> rate;
 
   void add(const rated_row& row) {
@@ -85,6 +86,7 @@ struct group_counts {
     leaderless += row.group->is_leaderless ? 1 : 0;
     moving += row.group->move_reason.empty() ? 0 : 1;
     bytes += row.group->bytes;
+    unmeasured += row.group->is_measured ? 0 : 1;
     if (row.rate) rate = rate.value_or(0) + *row.rate;
   }
 
@@ -94,6 +96,7 @@ struct group_counts {
                 {"leaderless", leaderless},
                 {"moving", moving},
                 {"bytes", bytes},
+                {"unmeasured", unmeasured},
                 {"writes_per_second", rate_as_json(rate)}});
     return out;
   }
@@ -122,6 +125,7 @@ overview_json count_by_node(const health::cluster_picture& cluster, const rated_
     std::uint64_t arriving = 0;
     std::uint64_t leaving = 0;
     std::uint64_t bytes = 0;
+    std::uint64_t unmeasured = 0;
     std::uint64_t catching_up = 0;
     std::uint64_t entries_behind = 0;
     bool has_leap_ahead = false;
@@ -134,6 +138,7 @@ overview_json count_by_node(const health::cluster_picture& cluster, const rated_
       for (const auto id : *members) {
         ++shares[id].replicas;
         shares[id].bytes += group->bytes;
+        shares[id].unmeasured += group->is_measured ? 0 : 1;
       }
     }
     for (const auto id : group->arriving) ++shares[id].arriving;
@@ -164,6 +169,7 @@ overview_json count_by_node(const health::cluster_picture& cluster, const rated_
          {"arriving", held.arriving},
          {"leaving", held.leaving},
          {"bytes", held.bytes},
+         {"unmeasured", held.unmeasured},
          {"catching_up", held.catching_up},
          {"entries_behind",
           held.has_leap_ahead ? overview_json() : overview_json(held.entries_behind)},
@@ -242,6 +248,7 @@ overview_json describe_row(const rated_row& row) {
   if (group.has_missing_replica) out["missing_replica"] = true;
   if (group.is_leaderless) out["leaderless"] = true;
   out["bytes"] = group.bytes;
+  if (!group.is_measured) out["unmeasured"] = true;
   out["writes_per_second"] = rate_as_json(row.rate);
   return out;
 }

@@ -176,8 +176,7 @@ class MapTest(KindCase):
         self.cluster.ctl("placement", "resume")
         self.screenshot_during_repair()
         browser.wait_text(".failover", label("failover.rebuilt", count=held, all=held))
-        wait_until(lambda: self.squares("rebuilt") == held, "the rebuilt replicas")
-        self.assertEqual(self.squares("fails"), FIXED_GROUPS)
+        wait_until(lambda: self.squares("fails") == FIXED_GROUPS, "only fixed groups miss one")
         self.assert_fits_a_phone("map-repaired")
         browser.type("main input", "tenant:0007")
         wait_until(lambda: browser.text(".holder .replica").split() == ["tenant:0007"] * 3,
@@ -215,7 +214,7 @@ class MapTest(KindCase):
 
     def screenshot_during_repair(self) -> None:
         if SCREENSHOTS:
-            wait_until(lambda: self.squares("rebuilt") > 0, "a rebuilt replica")
+            wait_until(lambda: self.squares("arrives") > 0, "a replica being rebuilt")
             self.screenshot("map")
 
     def test_without_placement_the_groups_of_a_node_that_hangs_miss_a_replica(self) -> None:

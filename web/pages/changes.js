@@ -1,11 +1,10 @@
 // The cluster's recent changes: the events of all nodes as one list, newest first.
 import { t } from "../language.js";
-import { ago, date, duration, h, long, number } from "../page.js";
+import { ago, date, h, long, number } from "../page.js";
 
 /**
- * `nodes` have reported it, and `counts` has the occurrences on each of them.
- * @typedef {import("../activity.js").NodeEvent & {last_ms: number, nodes: number[], counts:
- * Record<number, number>}} Change
+ * `nodes` have reported it.
+ * @typedef {import("../activity.js").NodeEvent & {last_ms: number, nodes: number[]}} Change
  */
 
 const CHANGES_MAX = 50;
@@ -30,7 +29,7 @@ const NAMES_MAX = 3;
  * Whether each node counts only its own part of such events.
  * @param {Change} change
  */
-const isSummed = ({ kind, value }) => OF_KINDS.has(kind) || (kind === "election" && value !== "");
+const isSummed = ({ kind }) => OF_KINDS.has(kind);
 
 /**
  * @param {Change} change
@@ -54,8 +53,6 @@ function merge(change, event) {
   if (!isSummed(event)) return;
   change.time_ms = Math.min(change.time_ms, event.time_ms);
   change.count += event.count;
-  change.counts[node] = (change.counts[node] ?? 0) + event.count;
-  change.pause_ms = Math.max(change.pause_ms ?? 0, event.pause_ms ?? 0);
 }
 
 /**
@@ -64,14 +61,7 @@ function merge(change, event) {
  */
 export function changesOf({ nodes }) {
   const events = nodes.flatMap(({ id, events: own }) =>
-    own.map((event) => ({
-      last_ms: event.time_ms,
-      ...event,
-      // A leader that is elected again has not moved.
-      value: event.kind === "election" && event.value === String(id) ? "" : event.value,
-      nodes: [id],
-      counts: { [id]: event.count },
-    })),
+    own.map((event) => ({ last_ms: event.time_ms, ...event, nodes: [id] })),
   );
   /** @type {Change[]} */
   const changes = [];
@@ -102,27 +92,6 @@ export function recentChanges(activity) {
   }));
 }
 
-/** @param {Change} election */
-export const newLeadersOf = ({ nodes, counts }) =>
-  t("change.to", {
-    nodes: nodes.map((id) => t("change.share", { id, count: number(counts[id]) })).join(", "),
-  });
-
-/**
- * @param {Change} election in groups whose former leader is known
- * @returns {[string, string]}
- */
-function leaderMoveWords(election) {
-  const { value: from, subjects, count, nodes, pause_ms: pauseMs = 0 } = election;
-  const pause = t("change.pause", { pause: duration(pauseMs) });
-  return count === 1
-    ? [t("change.leaderMoved", { group: subjects[0], from, to: nodes[0] }), pause]
-    : [
-        t("change.leadersMoved", { count: number(count), from }),
-        `${newLeadersOf(election)} · ${pause}`,
-      ];
-}
-
 /**
  * A sentence, and its details. Nothing for a kind of a newer release.
  * @param {Change} change
@@ -144,7 +113,6 @@ function wordsOf(change) {
     case "reconnect":
       return [t("change.reconnect", { node: value }), seenBy];
     case "election":
-      if (value) return leaderMoveWords(change);
       return [t(count > 1 ? "change.elections" : "change.election", { node, count }), names];
     case "move":
       return [h("span", { lang: "en" }, value), t("change.planner")];

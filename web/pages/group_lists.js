@@ -9,6 +9,15 @@ import { quotaText } from "./group_use.js";
 /** @param {number | null} perSecond null until the server has two samples */
 export const rate = (perSecond) => (perSecond === null ? "–" : `${number(perSecond)} /s`);
 
+/**
+ * Only its leader measures a group, so a sum may be incomplete.
+ * @param {{bytes: number, unmeasured?: number | boolean}} measured
+ */
+export function sizeOf({ bytes: count, unmeasured }) {
+  if (!unmeasured) return bytes(count);
+  return count > 0 ? `≥ ${bytes(count)}` : "–";
+}
+
 /** @param {string} name */
 export const groupLink = (name) =>
   h("a", { href: linkTo("group", [name]), "data-focus": name }, long(name));
@@ -62,7 +71,7 @@ export const kindsSection = (kinds) =>
         cells: [
           h("a", { href: linkTo("kind", [kind.name]), "data-focus": kind.name }, kind.name),
           ...[kind.groups, kind.missing_replica, kind.leaderless].map((count) => number(count)),
-          bytes(kind.bytes),
+          sizeOf(kind),
           rate(kind.writes_per_second),
         ],
       })),
@@ -120,7 +129,7 @@ export function groupsTable(groups, empty, actionsOf) {
         groupLink(group.name),
         leaderOf(group),
         votersOf(group),
-        bytes(group.bytes),
+        sizeOf(group),
         rate(group.writes_per_second),
         ...(hasQuotas ? [quotaText(group.quota)] : []),
         ...(actionsOf ? [actionsOf(group.name)] : []),

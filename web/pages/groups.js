@@ -7,8 +7,20 @@ import { card, h, number, table, tag } from "../page.js";
 import { graphsOf, record } from "./group_graphs.js";
 import { countCards, groupLink, kindsSection } from "./group_lists.js";
 
-/** @type {Record<string, string>} */
-const ROLES = { leader: "good", follower: "plain", candidate: "warn", pre_candidate: "warn" };
+/** @type {Map<string, [string, import("../language.js").TextKey]>} */
+const ROLES = new Map([
+  ["leader", ["good", "leader"]],
+  ["follower", ["plain", "member.follower"]],
+  ["pre_candidate", ["warn", "member.candidate"]],
+  ["candidate", ["warn", "member.candidate"]],
+  ["unregistered", ["bad", "group.notRunning"]],
+]);
+
+/** @param {string} role */
+function roleOf(role) {
+  const [look, text] = ROLES.get(role) ?? [];
+  return tag(look ?? "plain", t(text ?? "unknown"));
+}
 
 /** @param {any} group */
 function leaderOf(group) {
@@ -54,7 +66,7 @@ export function groupsPage() {
       graphsOf(group.name)?.latency.element,
       graphsOf(group.name)?.lag.element,
       number(group.term),
-      tag(ROLES[group.role] ?? "plain", group.role),
+      roleOf(group.role),
       group.members
         .map((/** @type {any} */ m) => (m.voter ? String(m.id) : t("group.learner", { id: m.id })))
         .join(", "),

@@ -7,7 +7,7 @@ import { loadOverview } from "../overview.js";
 import { button, bytes, card, h, notice, pager, table } from "../page.js";
 import { filtersOf } from "./filters.js";
 import { groupsIn } from "./findings.js";
-import { conditions, countCards, groupLink, groupsTable, rate } from "./group_lists.js";
+import { conditions, countCards, groupLink, groupsTable, rate, sizeOf } from "./group_lists.js";
 import { quotaText } from "./group_use.js";
 
 /** @typedef {import("../overview.js").GroupRow} GroupRow */
@@ -93,7 +93,7 @@ export function kindPage([kind = ""], context) {
         "div",
         { class: "cards" },
         countCards(counts, (only) => linkTo("kind", [kind], { only })),
-        card(t("kind.size"), bytes(counts.bytes)),
+        card(t("kind.size"), sizeOf(counts)),
         card(t("kind.writes"), rate(counts.writes_per_second)),
       ),
       h(

@@ -1,14 +1,14 @@
 // The map: where the replicas and leaders are, the course of a failover, and why the planner waits.
 import { loadActivity, writeGraphsOfCluster } from "../activity.js";
 import { linkTo } from "../address.js";
+import { cluster } from "../api.js";
 import { graphCards } from "../graph.js";
 import { t } from "../language.js";
 import { loadOverview } from "../overview.js";
 import { card, command, h, long, notice, number, table } from "../page.js";
-import { changesOf } from "./changes.js";
 import { filtersOf } from "./filters.js";
 import { conditions, countCards, groupLink } from "./group_lists.js";
-import { failoversOf, failoverSteps, RepairProgress } from "./map_failover.js";
+import { failoverSteps, leadersGained } from "./map_failover.js";
 import { NodeMap } from "./map_nodes.js";
 
 /** @typedef {import("../language.js").TextKey} TextKey */
@@ -141,22 +141,19 @@ const isRepairNear = ({ placement, total, nodes }) =>
 export function mapPage(_, context) {
   const filters = filtersOf(context);
   const map = new NodeMap();
-  const progress = new RepairProgress();
   const of = filters.value("of");
 
-  /** @param {{overview: Overview, failovers: ReturnType<typeof failoversOf>}} data */
-  const show = ({ overview, failovers }) => {
+  /** @param {{overview: Overview, outage: import("./map_failover.js").Outage}} data */
+  const show = ({ overview, outage }) => {
     const { kinds, apps, total, nodes, groups, matching } = overview;
     const counts = [...kinds, ...apps].find(({ name }) => name === of) ?? total;
     const isFiltered = Boolean(filters.value("name") || filters.value("only"));
     const named = isFiltered || matching <= NAMED_MAX ? groups : null;
-    progress.update(overview, failovers);
-    /** @param {import("../overview.js").NodeShare} node */
-    const gainOf = (node) => ({
-      // Elections are not counted by kind or app.
-      leaders: of ? 0 : failovers.reduce((sum, f) => sum + (f.election?.counts[node.id] ?? 0), 0),
-      replicas: progress.rebuiltOn(node),
-    });
+    /**
+     * The outage is not counted by kind or app.
+     * @param {import("../overview.js").NodeShare} node
+     */
+    const gainOf = ({ id }) => (of ? 0 : leadersGained(outage, id));
     const shown = { count: groups.length, all: number(matching) };
     return [
       !overview.current && notice(t("placement.stale"), true),
@@ -167,7 +164,7 @@ export function mapPage(_, context) {
         countCards(counts, (only) => linkTo("map", [], { of, only })),
         card(t("placement"), textOf(overview.placement)),
       ),
-      failoverSteps(failovers, progress, overview),
+      failoverSteps(outage, overview),
       isFiltered && h("p", { class: "dim" }, t("map.matching", shown)),
       map.draw(nodes, named, gainOf),
       graphCards(writeGraphsOfCluster),
@@ -192,13 +189,12 @@ export function mapPage(_, context) {
     isSecondary: () => true,
     load: async () => {
       const selection = { of, contains: filters.value("name"), only: filters.value("only") };
-      const [overview, activity] = await Promise.all([
+      const [overview, outage] = await Promise.all([
         loadOverview({ ...selection, limit: NAMED_MAX }),
+        cluster.outage(),
         loadActivity(),
       ]);
-      const changes = activity ? changesOf(activity) : [];
-      const failovers = failoversOf(overview.nodes, changes, activity?.time_ms ?? 0);
-      return { overview, failovers, selection };
+      return { overview, outage, selection };
     },
     refreshMs: ({ overview }) => (isRepairNear(overview) ? REPAIR_REFRESH_MS : null),
     show,

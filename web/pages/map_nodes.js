@@ -2,19 +2,18 @@
 // too many to read.
 import { linkTo } from "../address.js";
 import { t } from "../language.js";
-import { bytes, h, number, tag } from "../page.js";
+import { h, number, tag } from "../page.js";
 import { healthTag } from "./findings.js";
+import { sizeOf } from "./group_lists.js";
 
 /** @typedef {import("../overview.js").NodeShare} NodeShare */
 /** @typedef {import("../overview.js").GroupRow} GroupRow */
-/** @typedef {{leaders: number, replicas: number}} Gain what a node has taken over in a failover */
 /** @typedef {keyof typeof ROLES} Role */
 
 const ROLES = /** @type {const} */ ({
   leads: "replica.leads",
   follows: "replica.follows",
   arrives: "replica.arrives",
-  rebuilt: "replica.rebuilt",
   leaves: "replica.leaves",
   fails: "replica.fails",
 });
@@ -33,28 +32,25 @@ function roleIn(group, { id, state }) {
   if (group.leader === id) return "leads";
   if (!group.voters.includes(id) && !group.learners?.includes(id)) return undefined;
   // Learners are never listed as out of service, because a group is whole without them.
-  return state === "down" ? "fails" : "follows";
+  return state === "up" ? "follows" : "fails";
 }
 
 /**
  * The role of each square. Rounds up, so that a single move is visible among thousands of replicas.
  * @param {NodeShare} node
- * @param {number} rebuilt
  * @param {number} scale replicas per square
  * @returns {Role[]}
  */
-function squaresOf({ state, replicas, leaders, arriving, leaving }, rebuilt, scale) {
+function squaresOf({ state, replicas, leaders, arriving, leaving }, scale) {
   /**
    * @param {Role} role
    * @param {number} count
    */
   const run = (role, count) => Array(Math.ceil(Math.max(0, count) / scale)).fill(role);
-  if (state === "down") return [...run("fails", replicas), ...run("arrives", arriving)];
-  const followers = replicas - leaders - leaving;
+  if (state !== "up") return [...run("fails", replicas), ...run("arrives", arriving)];
   return [
     ...run("leads", leaders),
-    ...run("follows", followers - rebuilt),
-    ...run("rebuilt", Math.min(rebuilt, followers)),
+    ...run("follows", replicas - leaders - leaving),
     ...run("leaves", leaving),
     ...run("arrives", arriving),
   ];
@@ -62,7 +58,7 @@ function squaresOf({ state, replicas, leaders, arriving, leaving }, rebuilt, sca
 
 /**
  * @param {NodeShare} node
- * @param {Gain} gain
+ * @param {number} gain the groups that it has taken over in an outage
  * @param {HTMLElement} replicas
  */
 function nodeCard(node, gain, replicas) {
@@ -70,15 +66,11 @@ function nodeCard(node, gain, replicas) {
   /**
    * @param {string} label
    * @param {number} count
-   * @param {import("../page.js").Child} change
+   * @param {import("../page.js").Child} [change]
    */
   const figure = (label, count, change) =>
     h("div", {}, h("b", {}, number(count)), change, h("div", { class: "dim" }, label));
-  /**
-   * @param {string} look
-   * @param {number} count
-   */
-  const plus = (look, count) => count > 0 && h("span", { class: look }, ` +${number(count)}`);
+  const gained = gain > 0 && h("span", { class: "gained" }, ` +${number(gain)}`);
   return h(
     "div",
     { class: "card holder", "data-node": id, "data-state": state },
@@ -94,11 +86,11 @@ function nodeCard(node, gain, replicas) {
     h(
       "div",
       { class: "figures" },
-      figure(t("map.leaders"), node.leaders, plus("gained", gain.leaders)),
-      figure(t("map.replicas"), node.replicas, plus("added", gain.replicas)),
+      figure(t("map.leaders"), node.leaders, gained),
+      figure(t("map.replicas"), node.replicas),
     ),
     replicas,
-    h("p", { class: "dim" }, bytes(node.bytes), weight > 1 && t("map.weight", { weight })),
+    h("p", { class: "dim" }, sizeOf(node), weight > 1 && t("map.weight", { weight })),
   );
 }
 
@@ -112,7 +104,7 @@ export class NodeMap {
   /**
    * @param {NodeShare[]} nodes
    * @param {GroupRow[] | null} named null to draw all replicas as squares
-   * @param {(node: NodeShare) => Gain} gainOf
+   * @param {(node: NodeShare) => number} gainOf
    */
   draw(nodes, named, gainOf) {
     [this.#before, this.#now] = [this.#now, new Map()];
@@ -120,11 +112,10 @@ export class NodeMap {
     const scale = [1, 2, 5, 10, 20, 50, 100].find((each) => most <= each * SQUARES_MAX) ?? 200;
     /** @param {NodeShare} node */
     const cardOf = (node) => {
-      const gain = gainOf(node);
       const replicas = named
         ? this.#names(node, named)
-        : this.#squares(node.id, squaresOf(node, gain.replicas, scale));
-      return nodeCard(node, gain, replicas);
+        : this.#squares(node.id, squaresOf(node, scale));
+      return nodeCard(node, gainOf(node), replicas);
     };
     const zones = [...new Set(nodes.map((node) => node.zone))].sort();
     /** @param {string} zone */
