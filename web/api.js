@@ -9,6 +9,13 @@ import { listedTimes, schemaTimes } from "./times.js";
 
 /** @typedef {{namespace: string, group: string, name: string}} Service */
 /** @typedef {{namespace: string, group: string, dataId: string}} Configuration */
+/**
+ * @typedef {object} Imported
+ * @property {number} succCount
+ * @property {{group: string, dataId: string}[]} [skipData]
+ * @property {{group: string, dataId: string, reason: string}[]} [failData]
+ * @property {{itemName: string}[]} [unrecognizedData]
+ */
 /** @typedef {{ip: string, port: number, cluster: string, ephemeral: boolean}} Host */
 /**
  * @typedef {{user: string | null, administrator: boolean, permissions: {role: string, resource:
@@ -549,6 +556,11 @@ export const configurations = {
   /** @param {Configuration} c */
   get: (c) => json("GET", CONFIGS, { show: "all", ...whole(c) }),
   /**
+   * @param {Configuration} c
+   * @returns {Promise<{betaIps: string, content: string, md5: string} | null>} its beta release
+   */
+  beta: async (c) => (await json("GET", CONFIGS, { beta: true, ...whole(c) })).data,
+  /**
    * Rejected unless the current content has this `md5`; with an empty one, unless the configuration
    * is new. Fields that are not in `details` are unchanged.
    * @param {Configuration} c
@@ -587,9 +599,8 @@ export const configurations = {
   /**
    * @param {string} namespace
    * @param {FormData} form with `file`
-   * @param {string} policy for existing configurations: ABORT, SKIP or OVERWRITE
-   * @returns {Promise<{succCount?: number, skipCount?: number,
-   *   failData?: {group: string, dataId: string, reason: string}[]}>}
+   * @param {string} policy for existing configurations: SKIP or OVERWRITE
+   * @returns {Promise<Imported>}
    */
   async import(namespace, form, policy) {
     const wanted = { import: true, namespace: tenant(namespace), policy };

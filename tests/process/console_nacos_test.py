@@ -1,8 +1,12 @@
 """The Nacos pages show what clients get, and publish the version that the user chose."""
 
 import json
+import pathlib
+import tempfile
+import urllib.parse
+import zipfile
 
-from console_case import CONFIGS, ConsoleCase, label
+from console_case import CONFIGS, FORM, ConsoleCase, label
 from waiting import wait_until
 
 HISTORY = "/nacos/v1/cs/history"
@@ -83,6 +87,41 @@ class ConsoleNacosTest(ConsoleCase):
         self.assertIn("yaml → json", self.browser.text("dialog"))
         self.publish_again()
         self.assertEqual(self.stored("typed")["type"], "json")
+
+    def test_a_beta_release_is_shown_while_it_lasts(self) -> None:
+        self.publish("tried", "a: all")
+        self.open("tried", "a: all")
+        form = {"dataId": "tried", "group": "DEFAULT_GROUP", "content": "a: beta"}
+        client = self.node.client()
+        self.addCleanup(client.close)
+        reply = client.request("POST", CONFIGS, urllib.parse.urlencode(form),
+                               {**FORM, "betaIps": "192.0.2.1,192.0.2.2"})
+        self.assertEqual(reply.status, 200)
+        self.browser.wait_text("main", "a: beta")
+        self.assertIn("192.0.2.1, 192.0.2.2", self.browser.text("main .notice"))
+        self.screenshot("configuration-beta")
+        self.ask("DELETE", f"{CONFIGS}?beta=true&dataId=tried&group=DEFAULT_GROUP")
+        self.browser.wait_no_text("main", "192.0.2.1")
+
+    def test_an_import_goes_on_and_names_each_file_that_it_left_out(self) -> None:
+        self.publish("c.yaml", "c: kept")
+        file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "some.zip")
+        with zipfile.ZipFile(file, "w") as archive:
+            for name, content in ("a", "a: 1"), ("b", " "), ("c", "c: 1"), ("d", "d: 1"):
+                archive.writestr(f"DEFAULT_GROUP/{name}.yaml", content)
+            archive.writestr("stray.yaml", "s: 1")
+        self.go("configs")
+        self.browser.click("main button", "Import")
+        self.browser.choose_file("dialog input[name=file]", file)
+        self.browser.click("dialog button[type=submit]", "Import")
+        self.browser.wait_text("main [role=status]", "published")
+        report = self.browser.text("main [role=status]")
+        self.screenshot("configurations-imported")
+        for part in ("2 published, 1 skipped", "stray.yaml", "DEFAULT_GROUP/b.yaml: ",
+                     "DEFAULT_GROUP/c.yaml"):
+            self.assertIn(part, report)
+        self.assertNotIn("undefined", report)
+        self.assertEqual([self.published("c.yaml"), self.published("d.yaml")], ["c: kept", "d: 1"])
 
     def test_a_service_whose_only_instance_is_disabled_is_not_healthy(self) -> None:
         self.register("Resting", self.node.http_port, enabled="false")

@@ -1,6 +1,6 @@
-// One configuration: its content, listeners and history.
+// One configuration: its content, beta release, listeners and history.
 import { linkTo } from "../address.js";
-import { configurations } from "../api.js";
+import { configurations, Rejection } from "../api.js";
 import { confirm } from "../dialog.js";
 import { t } from "../language.js";
 import { button, date, h, long, notice, pager, table } from "../page.js";
@@ -38,10 +38,11 @@ function draftNotice(c, now, refresh) {
 /**
  * @param {Configuration} c
  * @param {any} now
+ * @param {boolean} hasBeta
  * @param {boolean} mayWrite
  * @param {() => void} refresh
  */
-function content(c, now, mayWrite, refresh) {
+function content(c, now, hasBeta, mayWrite, refresh) {
   const details = [
     t("config.typeIs", { type: now.type || "text" }),
     now.desc,
@@ -59,7 +60,7 @@ function content(c, now, mayWrite, refresh) {
         button(t("remove"), () =>
           confirm(
             t("config.removeTitle", { dataId: c.dataId }),
-            t("config.removeWhy"),
+            t("config.removeWhy") + (hasBeta ? ` ${t("beta.removedToo")}` : ""),
             t("remove"),
             () => configurations.remove(c, now.md5),
             true,
@@ -74,6 +75,29 @@ function content(c, now, mayWrite, refresh) {
     h("pre", { class: "content", tabindex: "0", "aria-label": t("config.content") }, now.content),
   ];
 }
+
+/**
+ * A node that may be behind still serves the rest of the page, but rejects this read.
+ * @param {Configuration} c
+ */
+const readBeta = (c) =>
+  configurations.beta(c).catch((failure) => {
+    if (failure instanceof Rejection && failure.status >= 500) return "unknown";
+    throw failure;
+  });
+
+/** @param {any} beta null if there is none, or "unknown" */
+function betaNotice(beta) {
+  if (beta === "unknown") return notice(t("beta.unknown"));
+  return beta && notice(long(t("beta.there", { addresses: beta.betaIps.replace(/, */g, ", ") })));
+}
+
+/** @param {any} beta */
+const betaContent = (beta) => [
+  h("h2", {}, t("beta")),
+  h("ul", { class: "details" }, h("li", {}, t("beta.why")), h("li", {}, `MD5 ${beta.md5}`)),
+  h("pre", { class: "content", tabindex: "0", "aria-label": t("beta") }, beta.content),
+];
 
 /** @param {Record<string, string>} found */
 const listenersTable = (found) => [
@@ -118,18 +142,21 @@ export function configurationPage([namespace, group, dataId], context) {
       h("h1", {}, dataId),
     ],
     load: async () => {
-      const [history, listeners] = await Promise.all([
+      const [history, listeners, beta] = await Promise.all([
         configurations.history(c, filters.page, HISTORY_SIZE),
         configurations.listeners(c),
+        readBeta(c),
       ]);
       const text = JSON.stringify(history);
       if (text !== seen) now = await configurations.get(c);
       seen = text;
-      return { now, history, listeners, draft: Boolean(unpublished(c)) };
+      return { now, history, listeners, beta, draft: Boolean(unpublished(c)) };
     },
-    show: ({ history, listeners }) => [
+    show: ({ history, listeners, beta }) => [
       draftNotice(c, now ?? { content: "", md5: "" }, refresh),
-      now ? content(c, now, mayWrite, refresh) : notice(t("config.none")),
+      betaNotice(beta),
+      now ? content(c, now, Boolean(beta?.md5), mayWrite, refresh) : notice(t("config.none")),
+      beta?.md5 && betaContent(beta),
       h("h2", {}, t("history")),
       historyTable({ c, now, page: filters.page, mayWrite, refresh }, history.pageItems),
       pager(filters.page, HISTORY_SIZE, history.totalCount, filters.go),

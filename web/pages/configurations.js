@@ -69,6 +69,7 @@ export function configurationsPage(_, context) {
   const mayCreate =
     session.isAdministrator ||
     session.who?.permissions.some((permission) => ["w", "rw"].includes(permission.action));
+  const imported = h("div", { class: "imported", role: "status" });
   /** @param {any} c */
   const row = (c) => ({
     cells: [
@@ -98,8 +99,9 @@ export function configurationsPage(_, context) {
           button(t("config.new"), () => createConfiguration(namespace).then(refresh), {
             quiet: false,
           }),
-        transferButtons(namespace, refresh),
+        transferButtons(namespace, imported, refresh),
       ),
+      imported,
     ],
     load: async () => {
       const query = {

@@ -2,7 +2,7 @@
 import { configurations } from "../api.js";
 import { ask, field } from "../dialog.js";
 import { t } from "../language.js";
-import { button, h } from "../page.js";
+import { button, h, replace } from "../page.js";
 import { session } from "../session.js";
 
 /** @param {FormDataEntryValue | null} part */
@@ -38,7 +38,45 @@ const exportDialog = (namespace) =>
     },
   });
 
-/** @param {string} namespace */
+/**
+ * Names every file of the archive that was not published.
+ * @param {import("../api.js").Imported} imported
+ * @param {boolean} isRepeat
+ */
+function reportOf({ succCount, skipData = [], failData = [], unrecognizedData = [] }, isRepeat) {
+  /** @param {{group: string, dataId: string}} one */
+  const nameOf = (one) => `${one.group}/${one.dataId}`;
+  /** @type {[import("../language.js").TextKey, string[]][]} */
+  const lists = [
+    ["import.failed", failData.map((one) => `${nameOf(one)}: ${one.reason}`)],
+    ["import.unrecognized", unrecognizedData.map((one) => one.itemName)],
+    ["import.skipped", skipData.map(nameOf)],
+  ];
+  const missing = failData.length + unrecognizedData.length;
+  const summary = [
+    t("import.done", { published: succCount, skipped: skipData.length }),
+    missing > 0 && t("import.missing", { count: missing }),
+    isRepeat && ` ${t("submit.uncounted")}`,
+  ];
+  return [
+    h("p", { class: missing > 0 ? "notice" : "notice good" }, summary),
+    lists.map(
+      ([key, lines]) =>
+        lines.length > 0 &&
+        h(
+          "details",
+          { open: true },
+          h("summary", {}, t(key, { count: lines.length })),
+          h("pre", { class: "content", tabindex: "0" }, lines.join("\n")),
+        ),
+    ),
+  ];
+}
+
+/**
+ * The policy ABORT is not offered: it publishes the files up to the first existing one.
+ * @param {string} namespace
+ */
 const importDialog = (namespace) =>
   ask({
     title: t("import.title", { namespace }),
@@ -56,7 +94,6 @@ const importDialog = (namespace) =>
           h(
             "select",
             { name: "policy" },
-            h("option", { value: "ABORT" }, t("import.abort")),
             h("option", { value: "SKIP" }, t("import.skip")),
             h("option", { value: "OVERWRITE" }, t("import.overwrite")),
           ),
@@ -65,31 +102,26 @@ const importDialog = (namespace) =>
     ],
     act: async (form, { isRepeat }) => {
       const done = await configurations.import(namespace, form, String(form.get("policy")));
-      const refused = (done.failData ?? []).map(
-        (one) => `${one.group}/${one.dataId}: ${one.reason}`,
-      );
-      const counts = { published: done.succCount ?? 0, skipped: done.skipCount ?? 0 };
-      const summary = [t("import.done", counts), ...refused].join("; ");
-      return isRepeat ? `${summary} ${t("submit.uncounted")}` : summary;
+      return reportOf(done, isRepeat);
     },
   });
 
 /**
  * Exporting reads the whole namespace, and importing may write anywhere in it.
  * @param {string} namespace
+ * @param {HTMLElement} outcome shows the result of an import
  * @param {() => void} refresh
  */
-export function transferButtons(namespace, refresh) {
-  const done = h("span", { class: "dim", role: "status" });
+export function transferButtons(namespace, outcome, refresh) {
   const everything = { namespace, group: "*", name: "config/*" };
   return [
     session.may("r", everything) && button(t("export"), () => exportDialog(namespace)),
     session.may("w", everything) &&
       button(t("import"), async () => {
-        const data = await importDialog(namespace);
-        if (typeof data === "string") done.textContent = data;
+        outcome.replaceChildren();
+        const report = await importDialog(namespace);
+        if (Array.isArray(report)) replace(outcome, report);
         refresh();
       }),
-    done,
   ];
 }
