@@ -95,13 +95,13 @@ class ConsoleNacosTest(ConsoleCase):
         client = self.node.client()
         self.addCleanup(client.close)
         reply = client.request("POST", CONFIGS, urllib.parse.urlencode(form),
-                               {**FORM, "betaIps": "192.0.2.1,192.0.2.2"})
+                               {**FORM, "betaIps": "127.0.0.8,127.0.0.9"})
         self.assertEqual(reply.status, 200)
         self.browser.wait_text("main", "a: beta")
-        self.assertIn("192.0.2.1, 192.0.2.2", self.browser.text("main .notice"))
+        self.assertIn("127.0.0.8, 127.0.0.9", self.browser.text("main .notice"))
         self.screenshot("configuration-beta")
         self.ask("DELETE", f"{CONFIGS}?beta=true&dataId=tried&group=DEFAULT_GROUP")
-        self.browser.wait_no_text("main", "192.0.2.1")
+        self.browser.wait_no_text("main", "127.0.0.8")
 
     def test_an_import_goes_on_and_names_each_file_that_it_left_out(self) -> None:
         self.publish("c.yaml", "c: kept")
