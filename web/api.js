@@ -885,7 +885,11 @@ export const runs = {
    * @param {number} from the number of the page's first step
    * @param {number} [limit]
    */
-  steps: (run, from, limit) => actors.query(run, "steps", JSON.stringify({ from, limit })),
+  steps(run, from, limit) {
+    const { body, headers } = jsonBody(JSON.stringify({ from, limit }));
+    const options = { body, headers: { ...headers, Prefer: "explain-run" }, changesNothing: true };
+    return exactJson("POST", ...actorTarget(run, "steps"), options);
+  },
 };
 
 export const keys = {

@@ -1,7 +1,7 @@
 // A live table of events, newest first, filled by long polls. Independent of what is watched.
 import { Rejection } from "./api.js";
 import { t } from "./language.js";
-import { button, h, nodesOf, notice, table } from "./page.js";
+import { button, h, nodesOf, notice, replace, table } from "./page.js";
 
 const ROWS_MAX = 100;
 const RETRY_MS = 1000;
@@ -27,6 +27,7 @@ export function feedOf({ poll, from, heads, cellsOf, empty }) {
   const list = h("div");
   /** @type {{cells: import("./page.js").Child[]}[]} */
   let rows = [];
+  let received = 0;
   let cursor = from;
   let polling = new AbortController();
 
@@ -37,7 +38,11 @@ export function feedOf({ poll, from, heads, cellsOf, empty }) {
     if (events.length === 0 && list.hasChildNodes()) return;
     const added = events.slice(-ROWS_MAX).map((event) => ({ cells: cellsOf(event) }));
     rows = [...added.reverse(), ...rows].slice(0, ROWS_MAX);
-    list.replaceChildren(table(t("events"), heads, rows, empty));
+    received += events.length;
+    replace(list, [
+      table(t("events"), heads, rows, empty),
+      received > ROWS_MAX && h("p", { class: "dim" }, t("events.cut", { count: ROWS_MAX })),
+    ]);
   };
   const skip = () => {
     cursor = undefined;

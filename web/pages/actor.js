@@ -3,7 +3,7 @@ import { linkTo } from "../address.js";
 import { actors, apps, Rejection } from "../api.js";
 import { feedOf } from "../feed.js";
 import { t } from "../language.js";
-import { date, h, notice, table } from "../page.js";
+import { date, h, notice, table, tag } from "../page.js";
 import { ACTORS } from "../rights.js";
 import { session } from "../session.js";
 import { timesIn } from "../times.js";
@@ -49,20 +49,25 @@ const tablesOf = (tables, times) =>
  * @param {{app: string, type: string, key: string}} actor
  * @param {any} inspected null if the actor has neither state nor pending work
  * @param {import("../api.js").ActorType["times"]} times
+ * @param {boolean} isRun then its state, tables and timers are the engine's
  * @param {() => void} refresh
  */
-const inspectionOf = (actor, inspected, times, refresh) => [
+const inspectionOf = (actor, inspected, times, isRun, refresh) => [
   h("h2", {}, t("state")),
   actorControls(actor, inspected, refresh),
-  inspected?.state ? stateOf(inspected.state, times.state) : table("", [], [], t("actor.new")),
-  tablesOf(inspected?.tables ?? {}, times.tables),
+  !isRun && [
+    inspected?.state ? stateOf(inspected.state, times.state) : table("", [], [], t("actor.new")),
+    tablesOf(inspected?.tables ?? {}, times.tables),
+  ],
   h("h2", {}, t("work")),
   table(
     t("work"),
     [t("kind"), t("actor"), t("value"), t("work.time")],
     (inspected?.pending ?? []).map((/** @type {any} */ item) => ({
       cells: [
-        [workName(item), cancelButton(actor, inspected.tenant, item, refresh)],
+        isRun && item.kind === "timer"
+          ? tag("plain", t("work.runTimer"))
+          : [workName(item), cancelButton(actor, inspected.tenant, item, refresh)],
         actorLink(actor.app, item.actor),
         [
           valueCell(item.error ?? item.value),
@@ -97,6 +102,17 @@ export function actorPage([app = "", type = "", ...rest], { refresh }) {
   let isClosed = false;
   /** @type {import("../api.js").ActorType["times"]} */
   let times = {};
+  let isRun = false;
+  const runAddress = linkTo("run", [app, type, actor.key]);
+  /**
+   * @param {string} handler
+   * @param {any} response
+   */
+  const showOutcome = (handler, response) => {
+    const hasStarted = isRun && handler === "start" && response?.started !== false;
+    if (hasStarted && may("r")) location.hash = runAddress;
+    else refresh();
+  };
 
   /** Runs once, so that typed values survive a refresh. */
   const build = async () => {
@@ -104,18 +120,18 @@ export function actorPage([app = "", type = "", ...rest], { refresh }) {
     if (isClosed || calls.hasChildNodes()) return;
     const described = types.get(type);
     times = described?.times ?? {};
+    isRun = Boolean(described?.isWorkflow);
     const handlers = (described?.handlers ?? []).filter(({ isQuery, name }) =>
       may(isQuery ? "r" : "w", `call:${name}`),
     );
     calls.append(
       h("h2", {}, t("actor.call")),
       handlers.length > 0
-        ? callForm(actor, handlers, structs, refresh)
+        ? callForm(actor, handlers, structs, showOutcome)
         : notice(t(described?.handlers.length ? "error.forbidden" : "actor.noMessages", { type })),
     );
-    if (described?.isWorkflow && may("r")) {
-      const href = linkTo("run", [app, type, actor.key]);
-      calls.append(h("p", {}, h("a", { href }, t("actor.asRun"))));
+    if (isRun && may("r")) {
+      calls.append(h("p", {}, h("a", { href: runAddress }, t("actor.asRun"))));
     }
     if (!described?.hasEvents || !may("r", "watch")) return;
     feed = feedOf({
@@ -153,7 +169,7 @@ export function actorPage([app = "", type = "", ...rest], { refresh }) {
     },
     show: (data) =>
       data
-        ? inspectionOf(actor, data.inspected, times, refresh)
+        ? inspectionOf(actor, data.inspected, times, isRun, refresh)
         : [h("h2", {}, t("state")), h("p", { class: "dim" }, t("actor.notAdministrator"))],
     close: () => {
       isClosed = true;

@@ -11,9 +11,9 @@ import { valueLines } from "./values.js";
  * @param {import("../api.js").Actor} actor
  * @param {import("../api.js").Handler[]} handlers those that the user may call; at least one
  * @param {import("../schema_form.js").Structs} structs
- * @param {() => void} refresh
+ * @param {(handler: string, response: any) => void} onResponse
  */
-export function callForm(actor, handlers, structs, refresh) {
+export function callForm(actor, handlers, structs, onResponse) {
   // Each message keeps its typed values while another one is chosen.
   const editors = handlers.map((handler) => structEditor(handler.message, structs));
   const regions = editors.map((editor) => h("div", {}, editor.element));
@@ -57,7 +57,7 @@ export function callForm(actor, handlers, structs, refresh) {
     result,
   );
   onSubmit(form, result, act, (value) => {
-    refresh();
+    onResponse(choice.value, value);
     const { times } = handlers[choice.selectedIndex];
     result.append(
       h("p", { class: "dim" }, t("call.answer")),

@@ -21,7 +21,14 @@ export const actorLink = (app, actor, page = "actor") =>
   );
 
 /** @type {Record<string, import("../language.js").TextKey>} */
-const KINDS = { timer: "work.timer", message: "work.message", effect: "work.effect" };
+const KINDS = {
+  timer: "work.timer",
+  message: "work.message",
+  effect: "work.effect",
+  request: "work.request",
+  response: "work.response",
+  call: "step.call",
+};
 
 /** @param {any} item a timer, message or effect */
 export const workName = (item) => [

@@ -6,13 +6,24 @@ import { t } from "../language.js";
 import { card, date, duration, h, notice, number } from "../page.js";
 import { ACTORS } from "../rights.js";
 import { session } from "../session.js";
+import { actorLink } from "./apps.js";
 import { filtersOf } from "./filters.js";
-import { addEffectAttempts, canRetryNow } from "./run_attempts.js";
+import { addEffectAttempts, canRetryNow, findFailingStep } from "./run_attempts.js";
 import { runControls } from "./run_controls.js";
+import {
+  actorAt,
+  findObstacles,
+  findStuckRun,
+  obstacleNotices,
+  stuckRunText,
+} from "./run_obstacles.js";
 import { operationButton } from "./run_operations.js";
 import { stepsTable } from "./run_steps.js";
-import { crumbsOf, describeWorkflow, stateTag, stepName } from "./runs.js";
-import { timesSwitch, valueLines } from "./values.js";
+import { crumbsOf, describeWorkflow, errorSource, stateTag, stepName } from "./runs.js";
+import { errorSummary, timesSwitch, valueLines } from "./values.js";
+
+/** Each costs a request. */
+const SEARCHED_RUNS_MAX = 10;
 
 /**
  * The present, rounded so that the page of a run that has waited long is rarely rendered again.
@@ -37,21 +48,42 @@ const valueOf = (label, id, text) =>
   );
 
 /**
- * @param {any} status
- * @param {number} now
+ * For a step that is on another page.
+ * @param {import("../api.js").Actor} run
+ * @param {import("./run_steps.js").Step} step
+ */
+const failingStepNotice = ({ app, type, key }, step) =>
+  notice([
+    h(
+      "a",
+      { href: linkTo("run", [app, type, key], { from: String(step.number) }) },
+      t("run.failingStep", { number: number(step.number) }),
+    ),
+    " ",
+    stepName(step),
+    errorSummary(step.error),
+  ]);
+
+/**
+ * @param {import("../api.js").Actor} run
+ * @param {any} data
  * @param {import("../page.js").Child} retryNow the button, if it applies
  */
-const summaryOf = (status, now, retryNow) => [
+const summaryOf = (run, { status, page, now, obstacles, stuck, failing }, retryNow) => [
   h(
     "div",
     { class: "cards" },
     card(t("run.phase"), stateTag(status.phase)),
-    card(t("duration"), duration(now - status.started_ms)),
+    card(t("duration"), duration((status.ended_ms ?? now) - status.started_ms)),
     card(t("steps"), number(status.steps)),
     card(t("run.queued"), number(status.queued_signals)),
     card(t("version"), number(status.version)),
   ),
-  status.error && notice(status.error, status.phase === "failed"),
+  status.error &&
+    notice([errorSource(run.app, page.error_from), status.error], status.phase === "failed"),
+  obstacleNotices(run.app, obstacles),
+  stuck && notice(stuckRunText(stuck)),
+  failing && failingStepNotice(run, failing),
   status.undone && notice(t("run.undone")),
   status.cancel_requested && !status.ended_ms && notice(t("run.cancelRequested")),
   status.waiting_for.length > 0 &&
@@ -75,8 +107,10 @@ export function runPage([app = "", type = "", ...rest], context) {
   const run = { app, type, key: rest.join("/") };
   const title = `${type}/${run.key}`;
   const filters = filtersOf(context);
-  const mayChange = session.may("w", { namespace: ACTORS, group: app, name: title });
-  const actorLink = () =>
+  /** @param {string} handler */
+  const mayCall = (handler) =>
+    session.may("w", { namespace: ACTORS, group: app, name: title, action: `call:${handler}` });
+  const asActor = () =>
     h(
       "a",
       { href: linkTo("actor", [app, type, run.key]), "data-focus": "actor" },
@@ -92,27 +126,38 @@ export function runPage([app = "", type = "", ...rest], context) {
     const [status, page] = await Promise.all([runs.status(run), runs.steps(run, from)]);
     if (!status.phase) return null;
     await addEffectAttempts(run, page.steps);
-    const offersRetryNow = canRetryNow([status], page.steps);
+    const elsewhere = status.waiting_for.filter(
+      (/** @type {any} */ step) => step.number < from || step.number >= from + page.steps.length,
+    );
+    const [failing, stuck, obstacles] = await Promise.all([
+      findFailingStep(run, { ...status, waiting_for: elsewhere }),
+      findStuckRun(app, status, SEARCHED_RUNS_MAX),
+      status.ended_ms ? [] : findObstacles(run, status.version),
+    ]);
+    const offersRetryNow = canRetryNow([status], page.steps.concat(failing ?? []));
     const times = page.steps.map((/** @type {any} */ step) => step.ended_ms ?? step.started_ms);
     const latest = Math.max(status.ended_ms ?? status.started_ms, ...times);
-    return { status, page, now: status.ended_ms ? latest : roundedNow(latest), offersRetryNow };
+    const now = status.ended_ms ? latest : roundedNow(latest);
+    return { status, page, now, offersRetryNow, failing, stuck, obstacles };
   };
 
-  /** @param {{status: any, page: any, now: number, offersRetryNow: boolean}} data */
-  const details = ({ status, page, now, offersRetryNow }) => [
+  /** @param {NonNullable<Awaited<ReturnType<typeof load>>>} data */
+  const details = ({ status, page, now, offersRetryNow, ...causes }) => [
     h(
       "ul",
       { class: "details" },
       h("li", {}, `${t("run.started")} ${date(status.started_ms)}`),
       status.ended_ms && h("li", {}, `${t("run.ended")} ${date(status.ended_ms)}`),
-      session.isAdministrator && h("li", {}, actorLink()),
+      page.parent &&
+        h("li", {}, t("run.parent"), " ", actorLink(app, actorAt(app, page.parent), "run")),
+      session.isAdministrator && h("li", {}, asActor()),
     ),
     summaryOf(
-      status,
-      status.ended_ms ?? now,
+      run,
+      { status, page, now, ...causes },
       offersRetryNow && operationButton(run, "retry-now", context.refresh),
     ),
-    mayChange && runControls(run, status, workflow, context.refresh),
+    runControls(run, { ...status, can_retry: page.can_retry }, workflow, mayCall, context.refresh),
     h("h2", {}, t("steps")),
     stepsTable(run, workflow.types, page.steps, status.started_ms, now),
     filters.pageLinks("from", page.next),
@@ -145,6 +190,7 @@ export function runPage([app = "", type = "", ...rest], context) {
       return [timesSwitch(), crumbsOf(app, type), h("h1", { class: "exact" }, title)];
     },
     load,
-    show: (data) => (data ? details(data) : notice([t("run.none"), " ", mayChange && actorLink()])),
+    show: (data) =>
+      data ? details(data) : notice([t("run.none"), " ", mayCall("start") && asActor()]),
   };
 }

@@ -60,24 +60,31 @@ const askToCancel = (run) =>
 
 /**
  * @param {Actor} run
- * @param {any} status
+ * @param {any} status with the `can_retry` of its steps
  * @param {Workflow} workflow
+ * @param {(handler: string) => boolean} mayCall
  * @param {() => void} refresh
  */
-export function runControls(run, status, workflow, refresh) {
+export function runControls(run, status, workflow, mayCall, refresh) {
   const isStuck = status.phase === "stuck";
-  const operations = session.isAdministrator && operationButtons(run, status.phase, refresh);
+  const operations = session.isAdministrator && operationButtons(run, status, refresh);
   if (!isStuck && status.phase !== "running") {
     return operations && h("div", { class: "bar" }, operations);
   }
-  const awaited = status.waiting_for.find((/** @type {any} */ step) => step.kind === "signal");
-  const signal = () => askForSignal(run, workflow, awaited?.name).then(refresh);
+  const signals = workflow.signals.filter(({ name }) => mayCall(name));
+  const awaited = status.waiting_for.find(
+    (/** @type {any} */ step) => step.kind === "signal" && mayCall(step.name),
+  );
+  const signal = () => askForSignal(run, { ...workflow, signals }, awaited?.name).then(refresh);
   return h(
     "div",
     { class: "bar" },
-    isStuck && button(t("actor.resume"), () => askToResume(run).then(refresh), { quiet: false }),
-    workflow.signals.length > 0 && button(t("run.signal"), signal, { quiet: !awaited }),
+    isStuck &&
+      mayCall("resume") &&
+      button(t("actor.resume"), () => askToResume(run).then(refresh), { quiet: false }),
+    signals.length > 0 && button(t("run.signal"), signal, { quiet: !awaited }),
     (isStuck || !status.cancel_requested) &&
+      mayCall("cancel") &&
       button(t("run.cancel"), () => askToCancel(run).then(refresh)),
     operations,
   );

@@ -54,11 +54,13 @@ export function operationButton({ app, type, key }, how, refresh) {
 
 /**
  * @param {import("../api.js").Actor} run
- * @param {string} phase
+ * @param {{phase: string, can_retry?: boolean}} status
  * @param {() => void} refresh
  */
-export const operationButtons = (run, phase, refresh) =>
-  fitting(["retry", "terminate", "delete"], phase).map((how) => operationButton(run, how, refresh));
+export const operationButtons = (run, { phase, can_retry: canRetry }, refresh) =>
+  fitting(["retry", "terminate", "delete"], phase)
+    .filter((how) => how !== "retry" || canRetry)
+    .map((how) => operationButton(run, how, refresh));
 
 /**
  * @param {string} type

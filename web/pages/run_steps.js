@@ -2,7 +2,8 @@
 import { linkTo } from "../address.js";
 import { parseExact } from "../exact_json.js";
 import { t } from "../language.js";
-import { date, duration, h, long, number, table } from "../page.js";
+import { date, duration, h, long, number, table, tag } from "../page.js";
+import { actorAt } from "./run_obstacles.js";
 import { stepTimes } from "./run_times.js";
 import { lookOf, stateTag, stepName } from "./runs.js";
 import { valueCell } from "./values.js";
@@ -21,16 +22,43 @@ import { valueCell } from "./values.js";
  * @property {string?} result JSON
  * @property {string} error
  * @property {boolean} truncated
+ * @property {string} [work] what has become of it, such as "undone" or "kept"
+ * @property {number} [undoes] the number of an earlier step
+ * @property {number} [cleans_up] likewise
  * @property {boolean} [isRetriedByLeader] set by the console for a C++ effect that has failed
  */
 
+/** @type {Map<string | undefined, [string, import("../language.js").TextKey]>} */
+const WORK = new Map([
+  ["undone", ["good", "step.undone"]],
+  ["undo_unfinished", ["warn", "step.undoUnfinished"]],
+  ["cleaned_up", ["good", "step.cleanedUp"]],
+  ["kept", ["warn", "step.kept"]],
+  ["in_child", ["plain", "step.inChild"]],
+]);
+
+/** @param {Step} step */
+function workOf({ state, work, undoes, cleans_up: cleansUp }) {
+  const earlier = undoes ?? cleansUp;
+  if (earlier) {
+    const text = t(undoes ? "step.undoes" : "step.cleansUp", { number: number(earlier) });
+    return h("div", { class: "work dim" }, text);
+  }
+  const [look, key] = WORK.get(work) ?? [];
+  // Such a step may have had no effect that could be kept.
+  const isUnknown = work === "kept" && state !== "completed";
+  const text = key && t(isUnknown ? "step.notUndone" : key);
+  return look && text && h("div", { class: "work" }, tag(look, text));
+}
+
 /**
  * @param {string} app
+ * @param {import("./run_times.js").Types} types
  * @param {Step} step
  */
-function targetLink(app, { kind, target, number: at }) {
-  const [type, ...key] = target.split("/");
-  const href = linkTo(kind === "child" ? "run" : "actor", [app, type, key.join("/")]);
+function targetLink(app, types, { target, number: at }) {
+  const { type, key } = actorAt(app, target);
+  const href = linkTo(types.get(type)?.isWorkflow ? "run" : "actor", [app, type, key]);
   return target && h("a", { href, class: "mono", "data-focus": `step ${at}` }, long(target));
 }
 
@@ -85,10 +113,10 @@ export function stepsTable({ app, type }, types, steps, start, now) {
         number(step.number),
         [
           stepName(step),
-          targetLink(app, step),
+          targetLink(app, types, step),
           h("div", { class: "dim" }, valueOf(step.arguments, times.message)),
         ],
-        stateTag(step.state),
+        [stateTag(step.state), workOf(step)],
         h(
           "div",
           { title: date(step.started_ms) },

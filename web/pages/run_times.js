@@ -6,7 +6,7 @@ import { timesIn } from "../times.js";
 /** @typedef {{message?: Times, result?: Times}} StepTimes */
 
 /** The name of a call that awaits another run. */
-const AWAITS_RUN = "troupe_run_result";
+export const AWAITS_RUN = "troupe_run_result";
 
 /**
  * Empty for an internal handler, which the OpenAPI document leaves out.

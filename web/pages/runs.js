@@ -4,17 +4,28 @@ import { apps, Rejection, runs } from "../api.js";
 import { t } from "../language.js";
 import { card, date, duration, h, long, nodesOf, number, table, tag } from "../page.js";
 import { session } from "../session.js";
+import { actorLink } from "./apps.js";
 import { filtersOf } from "./filters.js";
 import { canRetryNow, findFailingStep } from "./run_attempts.js";
+import {
+  actorAt,
+  findObstacles,
+  findStuckRun,
+  obstacleNotices,
+  stuckRunText,
+  unlessRejected,
+} from "./run_obstacles.js";
 import { bulkRunButtons } from "./run_operations.js";
-import { runTimes } from "./run_times.js";
-import { timesSwitch, valueCell } from "./values.js";
+import { AWAITS_RUN, runTimes } from "./run_times.js";
+import { errorSummary, timesSwitch, valueCell } from "./values.js";
 
 /** @typedef {import("../language.js").TextKey} TextKey */
 
 const PAGE_SIZE = 20;
 /** A request reads a bounded number of runs, and may find none that matches. */
 const SEARCHES_MAX = 5;
+/** For each listed run, among those that it waits for. */
+const SEARCHED_RUNS_MAX = 3;
 const PHASES = ["running", "stuck", "completed", "failed"];
 
 /**
@@ -41,6 +52,18 @@ const KINDS = new Map([
   ["sleep", "step.sleep"],
 ]);
 
+/**
+ * The steps that the engine has named, by kind and name.
+ * @type {Map<string, TextKey>}
+ */
+const BUILT_IN = new Map([
+  ["sleep deadline", "step.deadline"],
+  ["sleep children", "step.stopping"],
+  ["sleep stopping", "step.stopping"],
+  [`call ${AWAITS_RUN}`, "step.awaitsRun"],
+  ["child undo", "step.undoChild"],
+]);
+
 /** @param {string} state */
 export const lookOf = (state) => LOOKS.get(state)?.[0] ?? "plain";
 
@@ -52,7 +75,8 @@ export const stateTag = (state) => tag(lookOf(state), stateText(state));
 
 /** @param {{kind: string, name: string}} step */
 export function stepName({ kind, name }) {
-  if (kind === "sleep" && name === "deadline") return tag("plain", t("step.deadline"));
+  const builtIn = BUILT_IN.get(`${kind} ${name}`);
+  if (builtIn) return tag("plain", t(builtIn));
   return [tag("plain", t(KINDS.get(kind) ?? "unknown")), " ", h("span", { class: "mono" }, name)];
 }
 
@@ -151,34 +175,40 @@ export const crumbsOf = (app, type) =>
   );
 
 /**
- * An error's first line. Further lines have its causes and stack.
- * @param {string} error
+ * Precedes an error that a run has from another one.
+ * @param {string} app
+ * @param {string | undefined} address "type/key"
  */
-export const errorSummary = (error) => long(error.replace(/\n[^]*/, ""));
+export const errorSource = (app, address) =>
+  address && [t("run.errorFrom"), " ", actorLink(app, actorAt(app, address), "run")];
 
 /**
  * @typedef {object} ListedRun
  * @property {string} key
  * @property {any} status only its `error` if it could not be read
  * @property {import("./run_steps.js").Step} [failing]
+ * @property {import("./run_obstacles.js").StuckRun} [stuck] one that it waits for
+ * @property {string} [errorFrom]
  */
 
 /**
+ * A run that undoes its steps has both an error and steps that it waits for.
+ * @param {string} app
  * @param {ListedRun} run
  * @param {import("../times.js").Times} [times] of its result
  */
-function progressOf({ status: { phase, error, result, waiting_for: waits = [] }, failing }, times) {
-  if (error) return errorSummary(error);
-  if (phase === "completed") return result !== null && valueCell(result, times);
-  const more = waits.length - 1;
-  return (
-    waits.length > 0 && [
-      stepName(failing ?? waits[0]),
-      more > 0 && h("span", { class: "dim" }, ` +${number(more)}`),
-      failing && h("div", { class: "why" }, errorSummary(failing.error)),
-      failing?.due_ms && h("div", { class: "dim" }, t("step.next", { time: date(failing.due_ms) })),
-    ]
-  );
+function progressOf(app, { status, failing, stuck, errorFrom }, times) {
+  const { phase, error, result } = status;
+  if (phase === "completed" && !error) return result !== null && valueCell(result, times);
+  const waits = phase === "running" ? status.waiting_for : [];
+  return [
+    error && [errorSource(app, errorFrom), errorSummary(error)],
+    waits.length > 0 && stepName(failing ?? waits[0]),
+    waits.length > 1 && h("span", { class: "dim" }, ` +${number(waits.length - 1)}`),
+    failing && h("div", { class: "why" }, errorSummary(failing.error)),
+    failing?.due_ms && h("div", { class: "dim" }, t("step.next", { time: date(failing.due_ms) })),
+    stuck && h("div", { class: "why" }, stuckRunText(stuck)),
+  ];
 }
 
 /**
@@ -187,7 +217,7 @@ function progressOf({ status: { phase, error, result, waiting_for: waits = [] },
  * @param {ListedRun} run
  * @param {import("../times.js").Times} [times] of its result
  */
-const runRow = (app, type, { key, status, failing }, times) => ({
+const runRow = (app, type, { key, status, failing, ...causes }, times) => ({
   cells: [
     h(
       "a",
@@ -198,7 +228,7 @@ const runRow = (app, type, { key, status, failing }, times) => ({
     status.version ? number(status.version) : "",
     h("span", { class: "dim" }, date(status.started_ms)),
     status.ended_ms ? duration(status.ended_ms - status.started_ms) : "",
-    progressOf({ key, status, failing }, times),
+    progressOf(app, { key, status, failing, ...causes }, times),
   ],
 });
 
@@ -242,8 +272,14 @@ export function runsPage([app = "", type = ""], context) {
    */
   const readRun = async (key) => {
     try {
-      const status = await runs.status({ app, type, key });
-      return { key, status, failing: await findFailingStep({ app, type, key }, status) };
+      const run = { app, type, key };
+      const status = await runs.status(run);
+      const [failing, stuck, page] = await Promise.all([
+        findFailingStep(run, status),
+        findStuckRun(app, status, SEARCHED_RUNS_MAX),
+        status.error && unlessRejected(runs.steps(run, 1, 1)),
+      ]);
+      return { key, status, failing, stuck, errorFrom: page?.error_from };
     } catch (failure) {
       if (failure instanceof Rejection) return { key, status: { error: failure.message } };
       throw failure;
@@ -285,11 +321,13 @@ export function runsPage([app = "", type = ""], context) {
     if (!session.mayList(app, type, filter.prefix ?? "")) return null;
     const [page, counts] = await Promise.all([findRuns(filter), counter.count(type, filter)]);
     const found = await Promise.all(page.runs.map(({ key }) => readRun(key)));
+    const waiting = found.find(({ status }) => status.phase === "running");
+    const obstacles = waiting ? await findObstacles({ app, type }, waiting.status.version) : [];
     const offersRetryNow = canRetryNow(
       found.map(({ status }) => status),
       found.flatMap(({ failing }) => failing ?? []),
     );
-    return { found, next: page.next, filter, counts, offersRetryNow };
+    return { found, next: page.next, filter, counts, offersRetryNow, obstacles };
   };
 
   const outcome = h("div", { class: "outcome" });
@@ -301,7 +339,8 @@ export function runsPage([app = "", type = ""], context) {
   };
 
   /** @param {NonNullable<Awaited<ReturnType<typeof load>>>} data */
-  const list = ({ found, next, filter, counts, offersRetryNow }) => [
+  const list = ({ found, next, filter, counts, offersRetryNow, obstacles }) => [
+    obstacleNotices(app, obstacles),
     h(
       "div",
       { class: "cards" },

@@ -51,6 +51,12 @@ export function shortJson(value) {
 export const valueCell = (value, times) => inBothForms(value, times, shortJson);
 
 /**
+ * An error's first line. Further lines have its causes and stack.
+ * @param {string} error
+ */
+export const errorSummary = (error) => long(error.replace(/\n[^]*/, ""));
+
+/**
  * The content of a `pre` element.
  * @param {any} value
  * @param {Times} [times]

@@ -5,7 +5,8 @@ import { h, notice, number, place, table, tag, wordsOf } from "../page.js";
 import { session } from "../session.js";
 import { actorLink, appLink, isUnavailable } from "./apps.js";
 import { listApps, reshardingBehind, reshardingNotice } from "./resharding.js";
-import { errorSummary, workflowsTable } from "./runs.js";
+import { workflowsTable } from "./runs.js";
+import { errorSummary } from "./values.js";
 
 /** Of each type. Its own page lists them all. */
 const STUCK_SHOWN = 5;
