@@ -4,6 +4,7 @@ import { parseExact } from "./exact_json.js";
 import { base64Of, byteStringOf } from "./key_text.js";
 import { t } from "./language.js";
 import { isFromNode } from "./node_response.js";
+import { plainRejection } from "./rejection_texts.js";
 import { pathOf } from "./root.js";
 import { listedTimes, schemaTimes } from "./times.js";
 
@@ -68,12 +69,12 @@ let skewMs = 0;
 /** The present by the node's clock, to within a second. */
 export const nodeTime = () => Date.now() + skewMs;
 
-/** @type {(isChange: boolean) => Promise<boolean>} */
+/** @type {(isChange: boolean, hasNewToken: boolean) => Promise<boolean>} */
 let signIn = async () => false;
 
 /**
  * Sets the handler for requests that need a login. It resolves with whether the user signed in.
- * @param {(isChange: boolean) => Promise<boolean>} callback
+ * @param {typeof signIn} callback
  */
 export function onUnknownUser(callback) {
   signIn = callback;
@@ -103,7 +104,7 @@ export class Rejection extends Failure {
    * @param {unknown} [code] the error code in the response
    */
   constructor(status, message, code) {
-    super(message || t("error.status", { status }));
+    super(message ? plainRejection(message) : t("error.status", { status }));
     this.status = status;
     this.code = code;
     /** The signed-in user does not have permission. */
@@ -201,7 +202,8 @@ async function request(method, path, parameters, options) {
   }
   if (response.ok) return response;
   const rejection = await rejectionOf(response, isChange);
-  if (rejection.unknownUser && !options.once && (await signIn(isChange))) {
+  const hasNewToken = token !== sessionStorage.getItem(TOKEN);
+  if (rejection.unknownUser && !options.once && (await signIn(isChange, hasNewToken))) {
     return request(method, path, parameters, { ...options, once: true });
   }
   throw rejection;
@@ -318,7 +320,10 @@ export const accounts = {
     const data = await json("POST", `${ACCOUNTS}/login`, form, options);
     sessionStorage.setItem(TOKEN, data.accessToken);
   },
+  /** This tab's part of the token, which its duplicates share. */
+  token: () => sessionStorage.getItem(TOKEN),
   forget: () => sessionStorage.removeItem(TOKEN),
+  signOut: () => json("DELETE", "/admin/v1/sign-in", {}, { once: true }),
   /** @returns {Promise<Who>} */
   me: () => json("GET", "/admin/v1/me"),
   /** @param {string} password of the first administrator */
@@ -337,6 +342,15 @@ export const accounts = {
    */
   setPassword: (username, newPassword) =>
     change("PUT", `${ACCOUNTS}/users`, { username, newPassword }),
+  /**
+   * Ends all sign-ins of the user, including this one.
+   * @param {string} oldPassword
+   * @param {string} newPassword
+   */
+  setOwnPassword(oldPassword, newPassword) {
+    const body = new URLSearchParams({ oldPassword, newPassword });
+    return json("PUT", `${ACCOUNTS}/users/password`, {}, { body, once: true });
+  },
   /** @param {string} username */
   removeUser: (username) => change("DELETE", `${ACCOUNTS}/users`, { username }),
   /**
@@ -467,7 +481,8 @@ export const kinds = {
 
 export const namespaces = {
   /**
-   * @returns {Promise<{id: string, name: string, description: string, configurations: number}[]>}
+   * @returns {Promise<{id: string, name: string, description: string, configurations: number |
+   * null}[]>} those of the user's permissions; the count needs a permission to read them all
    */
   async list() {
     const data = await json("GET", NAMESPACES);
@@ -475,7 +490,7 @@ export const namespaces = {
       id: n.namespace || "public",
       name: n.namespaceShowName || n.namespace,
       description: n.namespaceDesc ?? "",
-      configurations: n.configCount ?? 0,
+      configurations: n.configCount,
     }));
   },
   /**

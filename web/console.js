@@ -99,21 +99,41 @@ const OF_NACOS = new Set(["services", "configs", "namespaces"]);
 const exists = (name) =>
   Object.hasOwn(PAGES, name) && (modules.hasNacos || !OF_NACOS.has(SECTION[name] ?? name));
 
-let hasApps = false;
+/** What the menu and the namespace picker offer to the current user. */
+let choices = { hasApps: false, namespaces: /** @type {[string, string][]} */ ([]) };
 
 /** Only apps have workflows. */
-async function findApps() {
+async function loadChoices() {
+  const user = session.who?.user;
   try {
-    hasApps = session.isAdministrator && (await apps.names()).length > 0;
+    const [names, known] = await Promise.all([
+      session.isAdministrator ? apps.names() : [],
+      session.who && modules.hasNacos ? namespaces.list() : [],
+    ]);
+    /** @type {typeof choices} */
+    const found = { hasApps: names.length > 0, namespaces: known.map((n) => [n.id, n.name]) };
+    if (user !== session.who?.user || JSON.stringify(found) === JSON.stringify(choices)) return;
+    choices = found;
+    showNavigation();
   } catch {
     // The page itself shows the error.
+  }
+}
+
+/** The user's permissions and choices can change while any page is open. */
+async function keepHeaderCurrent() {
+  for (;;) {
+    await new Promise((resolve) => setTimeout(resolve, REFRESH_MS));
+    if (document.hidden) continue;
+    await session.update();
+    await loadChoices();
   }
 }
 
 /** @param {string} section */
 const isListed = (section) =>
   exists(section) &&
-  (section !== "workflows" || hasApps || !session.isAdministrator) &&
+  (section !== "workflows" || choices.hasApps || !session.isAdministrator) &&
   (section === "apps" || section === "workflows"
     ? session.mayUse()
     : session.isAdministrator || !FOR_ADMINISTRATORS.has(section));
@@ -213,6 +233,8 @@ async function refresh(page) {
     page.loaded = { data, timeMs: Date.now() };
     render(page);
   } catch (failure) {
+    // If a permission was revoked, this opens the page again with the remaining ones.
+    if (failure instanceof Rejection && failure.forbidden) await session.update();
     const resharding = page.app && (await reshardingBehind(page.app, failure));
     if (isOver()) return;
     if (failure instanceof Rejection) {
@@ -222,7 +244,7 @@ async function refresh(page) {
       const shown = resharding ? reshardingNotice(resharding) : rejectionNotice(failure);
       if (text !== page.shown) replace(page.region, shown);
       page.shown = text;
-      // Retrying is pointless until another user signs in.
+      // Retrying is pointless until the user or their permissions change.
       if (failure.status === 403) return;
     } else {
       noteResponse(false);
@@ -233,12 +255,17 @@ async function refresh(page) {
   if (!document.hidden) page.timer = window.setTimeout(() => refresh(page), pauseMs);
 }
 
-function open() {
+/** The page that the address names. */
+function wantedPage() {
   const { name, parts, query } = readAddress();
   const known = exists(name) ? name : "start";
-  const section = SECTION[known] ?? known;
   const namespace =
     known === "service" || known === "config" ? parts[0] : query.get("namespace") || "public";
+  return { known, parts, query, namespace };
+}
+
+function open() {
+  const { known, parts, query, namespace } = wantedPage();
   if (current) clearTimeout(current.timer);
   current?.close?.();
   // The place is visited once, so the links that the page makes from its address must not have it.
@@ -256,7 +283,7 @@ function open() {
   };
   current = page;
   document.title = `${page.title} – Troupe`;
-  showNavigation(section, namespace);
+  showNavigation();
   main.replaceChildren(...nodesOf(page.frame(page.region)));
   if (!page.region.isConnected) main.append(page.region);
   main.querySelector(".titled, h1")?.after(lostNode, summary, findings);
@@ -276,16 +303,18 @@ const inNamespace = (namespace) => ({
   namespace: namespace === "public" || !modules.hasNacos ? "" : namespace,
 });
 
-/**
- * @param {string} section
- * @param {string} namespace
- */
-function showNavigation(section, namespace) {
+function showNavigation() {
+  const { known, namespace } = wantedPage();
+  const section = SECTION[known] ?? known;
   /** @param {string} name */
   const link = (name) =>
     h(
       "a",
-      { href: linkTo(name, [], inNamespace(namespace)), "aria-current": name === section && "page" },
+      {
+        href: linkTo(name, [], inNamespace(namespace)),
+        "aria-current": name === section && "page",
+        "data-focus": `menu ${name}`,
+      },
       t(/** @type {import("./language.js").TextKey} */ (name)),
     );
   replace(navigation, [
@@ -299,9 +328,10 @@ function showNavigation(section, namespace) {
         [...OF_NACOS].map(link),
       ),
   ]);
-  if (![...namespaceField.options].some((option) => option.value === namespace)) {
-    namespaceField.append(h("option", { value: namespace }, namespace));
-  }
+  const names = new Map(choices.namespaces);
+  if (!names.has(namespace)) names.set(namespace, namespace);
+  const options = [...names].map(([value, name]) => h("option", { value }, name));
+  namespaceField.replaceChildren(...options);
   namespaceField.value = namespace;
 }
 
@@ -314,22 +344,6 @@ function chooseNamespace() {
   else location.hash = next;
 }
 
-async function showNamespaces() {
-  if (!modules.hasNacos) return;
-  let known = [{ id: "public", name: "public" }];
-  try {
-    if (session.who) known = await namespaces.list();
-  } catch {
-    // The page itself shows the error.
-  }
-  const chosen = namespaceField.value;
-  namespaceField.replaceChildren(...known.map((n) => h("option", { value: n.id }, n.name)));
-  if (chosen && !known.some((n) => n.id === chosen)) {
-    namespaceField.append(h("option", { value: chosen }, chosen));
-  }
-  namespaceField.value = chosen || "public";
-}
-
 function showUser() {
   showIndicator();
   const name = session.who?.user;
@@ -338,11 +352,20 @@ function showUser() {
       name
         ? [
             h("span", { class: "dim user", title: name }, name),
+            button(t("password.change"), session.changePassword),
             button(t("signOut"), session.signOut),
           ]
         : [],
     ),
   );
+}
+
+async function openForUser() {
+  health.restart();
+  showUser();
+  findOtherNodes();
+  await loadChoices();
+  open();
 }
 
 function switchTheme() {
@@ -421,23 +444,12 @@ if (location.hash.length < 3) {
   );
 }
 watchNode((responds) => noteResponse(responds, "ping"));
-await session.begin();
+await session.update();
 health.watch(() => {
   showIndicator();
   showFindings();
   if (current) render(current);
 });
-session.watch(async () => {
-  health.restart();
-  showUser();
-  showNamespaces();
-  findOtherNodes();
-  await findApps();
-  open();
-});
-health.restart();
-showUser();
-findOtherNodes();
-await findApps();
-open();
-await showNamespaces();
+session.watch(openForUser);
+keepHeaderCurrent();
+await openForUser();

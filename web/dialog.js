@@ -153,6 +153,12 @@ export function watched(fields, keep) {
   return region;
 }
 
+/** Removes the page's dialogs whatever their state. Their callers do not continue. */
+export function discardDialogs() {
+  for (const dialog of document.querySelectorAll("dialog.of-page")) dialog.remove();
+  announce("");
+}
+
 /** Closes the previous page's dialogs after navigation, unless their outcome is still to come. */
 export function closeDialogs() {
   /** @type {NodeListOf<HTMLDialogElement>} */

@@ -38,6 +38,15 @@ export function dropDraft(key) {
   sessionStorage.removeItem(PREFIX + key);
 }
 
+const storedKeys = () => Object.keys(sessionStorage).filter((key) => key.startsWith(PREFIX));
+
+export const hasDrafts = () => unkept.size > 0 || storedKeys().length > 0;
+
+export function dropAllDrafts() {
+  unkept.clear();
+  for (const key of storedKeys()) sessionStorage.removeItem(key);
+}
+
 window.addEventListener("beforeunload", (event) => {
   if (unkept.size > 0) event.preventDefault();
 });

@@ -66,6 +66,28 @@ export const permitsActors = (permissions, app) =>
   });
 
 /**
+ * Whether a permission's name can match a service or a configuration.
+ * @param {string} name
+ */
+export const canNameNacosItem = (name) =>
+  ["config/", "naming/"].some((kind) =>
+    name.startsWith(kind)
+      ? name !== kind
+      : name.includes("*") && kind.startsWith(name.split("*")[0]),
+  );
+
+/**
+ * Whether a permission may let the user write something in a namespace.
+ * @param {Permission[]} permissions
+ * @param {string} namespace
+ */
+export const writesIn = (permissions, namespace) =>
+  permissions.some(({ resource, action }) => {
+    const place = placeOf(resource);
+    return place && ["w", "rw"].includes(action) && matches(place.namespace, namespace);
+  });
+
+/**
  * The searches that together find every configuration of a namespace that may be read.
  * @param {Permission[]} permissions
  * @param {string} namespace

@@ -1,6 +1,7 @@
 // The console's user: signing in, signing out, and permissions. Independent of pages.
 import { accounts, cluster, onUnknownUser, Rejection } from "./api.js";
-import { ask, field } from "./dialog.js";
+import { ask, discardDialogs, field } from "./dialog.js";
+import { dropAllDrafts, hasDrafts } from "./drafts.js";
 import { t } from "./language.js";
 import { h } from "./page.js";
 import { ACTORS, permits, permitsActors } from "./rights.js";
@@ -20,6 +21,10 @@ const watchers = [];
 let asking = null;
 /** After cancelling the dialog, the user is not prompted again until they try an action. */
 let declined = false;
+/** @type {string | null} the user for whom this document has loaded data, also after a sign-out */
+let loadedFor = null;
+/** Carries the token of a sign-in that has ended to the tabs that share it. */
+const tabs = new BroadcastChannel("troupe.signOut");
 
 export const session = {
   get who() {
@@ -64,28 +69,93 @@ export const session = {
       name: `${type}/${prefix}*`,
       action: "states",
     }),
-  /** Loads the current user, prompting for a name and password if necessary. */
-  async begin() {
-    try {
-      who = await accounts.me();
-    } catch {
-      // The page itself shows the error.
-    }
-    notifyWatchers();
+  /** Loads the user's current permissions, prompting for a name and password if necessary. */
+  async update() {
+    const before = who;
+    if (before ? before.user === null : declined) return;
+    // The page itself shows the error.
+    const now = await accounts.me().catch(() => null);
+    if (now && who === before) setUser(now);
   },
   signIn: () => signIn(true),
-  signOut() {
-    accounts.forget();
-    who = null;
-    declined = true;
-    notifyWatchers();
+  async signOut() {
+    if (hasDrafts() && !(await askToDropDrafts())) return;
+    const ended = accounts.signOut();
+    tabs.postMessage(accounts.token());
+    leave();
+    try {
+      await ended;
+    } catch (failure) {
+      if (failure instanceof Rejection && failure.unknownUser) return;
+      throw new Error(t("signOut.unconfirmed"), { cause: failure });
+    }
   },
-  /** @param {() => void} watcher called when the user changes */
+  changePassword: askForNewPassword,
+  /** @param {() => void} watcher called when the user or their permissions change */
   watch: (watcher) => watchers.push(watcher),
 };
 
-function notifyWatchers() {
-  for (const watcher of watchers) watcher();
+/** @param {Who | null} next */
+function setUser(next) {
+  const isSame = JSON.stringify(next) === JSON.stringify(who);
+  who = next;
+  loadedFor = next?.user ?? loadedFor;
+  declined = next === null;
+  if (next === null) discardDialogs();
+  if (!isSame) for (const watcher of watchers) watcher();
+}
+
+/** Leaves nothing of the sign-in in this tab. */
+function leave() {
+  accounts.forget();
+  dropAllDrafts();
+  setUser(null);
+}
+
+const askToDropDrafts = () =>
+  ask({
+    title: t("signOut.title"),
+    body: h("p", {}, t("signOut.drafts")),
+    action: t("signOut"),
+    danger: true,
+    done: "",
+    act: () => true,
+  });
+
+function askForNewPassword() {
+  const user = who?.user ?? "";
+  /**
+   * @param {import("./language.js").TextKey} label
+   * @param {string} name
+   * @param {string} autocomplete
+   */
+  const secret = (label, name, autocomplete) =>
+    h("p", {}, field(t(label), name, { type: "password", required: true, autocomplete }));
+  return ask({
+    title: t("password.change"),
+    action: t("save"),
+    body: [
+      secret("password.old", "old", "current-password"),
+      secret("password.new", "password", "new-password"),
+      secret("password.again", "again", "new-password"),
+      h("p", { class: "dim" }, t("password.why")),
+    ],
+    act: (form) => {
+      const password = String(form.get("password"));
+      if (password !== form.get("again")) throw new Error(t("password.differs"));
+      const changed = accounts
+        .setOwnPassword(String(form.get("old")), password)
+        .then(() => enter(user, password, 1));
+      // The requests that are rejected between the two wait for the new token.
+      asking = changed
+        .then(
+          () => true,
+          () => false,
+        )
+        .finally(() => (asking = null));
+      return changed;
+    },
+  });
 }
 
 /** Whether there is no administrator yet. The first visitor then sets that password. */
@@ -153,21 +223,37 @@ async function enter(name, password, tries) {
     await new Promise((resolve) => setTimeout(resolve, MADE_PAUSE_MS));
     return enter(name, password, tries - 1);
   }
+  if (name !== sessionStorage.getItem(LAST_USER)) dropAllDrafts();
   sessionStorage.setItem(LAST_USER, name);
-  const before = who?.user;
-  who = await accounts.me();
-  if (who.user !== before) notifyWatchers();
+  if (loadedFor !== null && loadedFor !== name) await startAgain();
+  setUser(await accounts.me());
 }
 
-/** @param {boolean} isWanted whether a user action caused the prompt */
-function signIn(isWanted) {
+/**
+ * Another user gets a new document, and so no editor, no cached data, and none of the requests
+ * that wait for the prompt.
+ * @returns {Promise<never>}
+ */
+function startAgain() {
+  discardDialogs();
+  location.reload();
+  return new Promise(() => {});
+}
+
+/**
+ * @param {boolean} isWanted whether a user action caused the prompt
+ * @param {boolean} [hasNewToken] whether the rejected token has been replaced or forgotten since
+ */
+function signIn(isWanted, hasNewToken) {
+  if (hasNewToken && !asking) return Promise.resolve(who !== null);
   if (declined && !isWanted) return Promise.resolve(false);
   asking ??= askForPassword().then((done) => {
     asking = null;
-    declined = !done;
+    if (!done) setUser(null);
     return done;
   });
   return asking;
 }
 
 onUnknownUser(signIn);
+tabs.addEventListener("message", ({ data }) => data === accounts.token() && leave());

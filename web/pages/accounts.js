@@ -1,10 +1,10 @@
 // Users, their roles, and each role's permissions.
-import { accounts, cluster } from "../api.js";
+import { accounts, cluster, namespaces } from "../api.js";
 import { ask, confirm, field } from "../dialog.js";
 import { t } from "../language.js";
 import { modules } from "../modules.js";
 import { button, h, long, notice, table, tag } from "../page.js";
-import { ACTORS } from "../rights.js";
+import { ACTORS, canNameNacosItem } from "../rights.js";
 
 const ADMINISTRATOR = "ROLE_ADMIN";
 
@@ -57,6 +57,22 @@ const roleDialog = (user) =>
   });
 
 /**
+ * Rejects a permission that would grant nothing. The node cannot, because a module may have
+ * resources of its own, and a namespace can be used without being created.
+ * @param {string} namespace
+ * @param {string} name
+ */
+async function checkResource(namespace, name) {
+  if (namespace === ACTORS && !/[*/]/.test(name)) throw new Error(t("permission.noType"));
+  if (namespace.startsWith("@")) return;
+  if (!canNameNacosItem(name)) throw new Error(t("permission.noKind", { name }));
+  const all = await namespaces.list();
+  const named = !all.some(({ id }) => id === namespace) && all.find((n) => n.name === namespace);
+  if (named) throw new Error(t("permission.displayName", { name: namespace, id: named.id }));
+  if (!/^[\w*-]+$/.test(namespace)) throw new Error(t("permission.noNamespace"));
+}
+
+/**
  * Has a field for each part, so that users need not know the resource syntax.
  * @param {boolean} isForActors otherwise for services and configurations
  */
@@ -95,13 +111,15 @@ const permissionDialog = (isForActors) =>
       ),
       ...(isForActors ? [h("p", {}, field(t("permission.handler"), "handler", {}))] : []),
     ],
-    act: (form) =>
-      accounts.permit({
+    act: async (form) => {
+      await checkResource(String(form.get("namespace")), String(form.get("name")));
+      await accounts.permit({
         role: String(form.get("role")),
         resource: ["namespace", "group", "name"].map((part) => form.get(part)).join(":"),
         // The node rejects a handler with another action than call, and call without one.
         action: [form.get("action"), form.get("handler")].filter(Boolean).join(":"),
-      }),
+      });
+    },
   });
 
 const workerPermissionDialog = () =>
@@ -154,18 +172,19 @@ const userRow = (user, roles, refresh) => ({
       button(t("signIn.password"), () => passwordDialog(user).then(refresh), {
         key: `password ${user}`,
       }),
-      button(
-        t("remove"),
-        () =>
-          confirm(
-            t("user.removeTitle", { user }),
-            t("user.removeWhy"),
-            t("remove"),
-            () => accounts.removeUser(user),
-            true,
-          ).then(refresh),
-        { key: `remove ${user}` },
-      ),
+      !roles.includes(ADMINISTRATOR) &&
+        button(
+          t("remove"),
+          () =>
+            confirm(
+              t("user.removeTitle", { user }),
+              t("user.removeWhy"),
+              t("remove"),
+              () => accounts.removeUser(user),
+              true,
+            ).then(refresh),
+          { key: `remove ${user}` },
+        ),
     ),
   ],
 });

@@ -3,7 +3,7 @@ import { linkTo } from "../address.js";
 import { configurations, Rejection } from "../api.js";
 import { t } from "../language.js";
 import { button, h, long, pager, table } from "../page.js";
-import { readableConfigurations } from "../rights.js";
+import { readableConfigurations, writesIn } from "../rights.js";
 import { session } from "../session.js";
 import { createConfiguration } from "./editor.js";
 import { filtersOf } from "./filters.js";
@@ -66,9 +66,7 @@ async function list(query) {
 export function configurationsPage(_, context) {
   const { namespace, refresh } = context;
   const filters = filtersOf(context);
-  const mayCreate =
-    session.isAdministrator ||
-    session.who?.permissions.some((permission) => ["w", "rw"].includes(permission.action));
+  const mayCreate = session.isAdministrator || writesIn(session.who?.permissions ?? [], namespace);
   const imported = h("div", { class: "imported", role: "status" });
   /** @param {any} c */
   const row = (c) => ({

@@ -276,5 +276,6 @@ export async function createConfiguration(namespace) {
   });
   if (!made || made === true) return;
   dropDraft(key);
+  if (!session.may("r", { namespace, group: made.group, name: `config/${made.dataId}` })) return;
   location.hash = linkTo("config", [made.namespace, made.group, made.dataId]);
 }

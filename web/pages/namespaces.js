@@ -6,7 +6,7 @@ import { t } from "../language.js";
 import { button, h, long, number, table } from "../page.js";
 import { session } from "../session.js";
 
-/** @typedef {{id: string, name: string, description: string, configurations: number}} Namespace */
+/** @typedef {Awaited<ReturnType<typeof namespaces.list>>[number]} Namespace */
 
 /** @param {Namespace | null} old null: a new one */
 const namespaceDialog = (old) =>
@@ -81,7 +81,7 @@ export function namespacesPage(_, { refresh }) {
       long(n.name),
       h("span", { class: "mono" }, long(n.id)),
       long(n.description),
-      number(n.configurations),
+      n.configurations !== null && number(n.configurations),
       h(
         "div",
         { class: "bar tight" },
@@ -115,7 +115,7 @@ export function namespacesPage(_, { refresh }) {
         t("namespaces"),
         session.isAdministrator ? [...heads, t("actions")] : heads,
         data.map(row),
-        "",
+        t("namespaces.none"),
       ),
   };
 }

@@ -9,7 +9,7 @@ import { session } from "../session.js";
 import { actorLink } from "./apps.js";
 import { filtersOf } from "./filters.js";
 import { addEffectAttempts, canRetryNow, findFailingStep } from "./run_attempts.js";
-import { runControls } from "./run_controls.js";
+import { runControls, signalButton } from "./run_controls.js";
 import {
   actorAt,
   findObstacles,
@@ -107,9 +107,13 @@ export function runPage([app = "", type = "", ...rest], context) {
   const run = { app, type, key: rest.join("/") };
   const title = `${type}/${run.key}`;
   const filters = filtersOf(context);
-  /** @param {string} handler */
-  const mayCall = (handler) =>
-    session.may("w", { namespace: ACTORS, group: app, name: title, action: `call:${handler}` });
+  /**
+   * @param {string} handler
+   * @param {"r" | "w"} broad the permission that also suffices
+   */
+  const mayCall = (handler, broad = "w") =>
+    session.may(broad, { namespace: ACTORS, group: app, name: title, action: `call:${handler}` });
+  const mayRead = mayCall("status", "r") && mayCall("steps", "r");
   const asActor = () =>
     h(
       "a",
@@ -122,6 +126,7 @@ export function runPage([app = "", type = "", ...rest], context) {
   const load = async () => {
     if (!run.key) throw new Rejection(400, t("actor.noKey"));
     workflow ??= await describeWorkflow(app, type);
+    if (!mayRead && workflow.signals.some(({ name }) => mayCall(name))) return null;
     const from = Math.max(1, Math.floor(Number(context.query.get("from"))) || 1);
     const [status, page] = await Promise.all([runs.status(run), runs.steps(run, from)]);
     if (!status.phase) return null;
@@ -190,7 +195,11 @@ export function runPage([app = "", type = "", ...rest], context) {
       return [timesSwitch(), crumbsOf(app, type), h("h1", { class: "exact" }, title)];
     },
     load,
-    show: (data) =>
-      data ? details(data) : notice([t("run.none"), " ", mayCall("start") && asActor()]),
+    show: (data) => {
+      if (data) return details(data);
+      if (mayRead) return notice([t("run.none"), " ", mayCall("start") && asActor()]);
+      const signal = signalButton(run, [], workflow, mayCall, context.refresh);
+      return [notice(t("run.notReadable")), signal];
+    },
   };
 }

@@ -59,6 +59,21 @@ const askToCancel = (run) =>
   });
 
 /**
+ * Offers the signals that the user may send, if there are any.
+ * @param {Actor} run
+ * @param {any[]} waits the steps for which the run waits
+ * @param {Workflow} workflow
+ * @param {(handler: string) => boolean} mayCall
+ * @param {() => void} refresh
+ */
+export function signalButton(run, waits, workflow, mayCall, refresh) {
+  const signals = workflow.signals.filter(({ name }) => mayCall(name));
+  const awaited = waits.find(({ kind, name }) => kind === "signal" && mayCall(name));
+  const signal = () => askForSignal(run, { ...workflow, signals }, awaited?.name).then(refresh);
+  return signals.length > 0 && button(t("run.signal"), signal, { quiet: !awaited });
+}
+
+/**
  * @param {Actor} run
  * @param {any} status with the `can_retry` of its steps
  * @param {Workflow} workflow
@@ -71,18 +86,13 @@ export function runControls(run, status, workflow, mayCall, refresh) {
   if (!isStuck && status.phase !== "running") {
     return operations && h("div", { class: "bar" }, operations);
   }
-  const signals = workflow.signals.filter(({ name }) => mayCall(name));
-  const awaited = status.waiting_for.find(
-    (/** @type {any} */ step) => step.kind === "signal" && mayCall(step.name),
-  );
-  const signal = () => askForSignal(run, { ...workflow, signals }, awaited?.name).then(refresh);
   return h(
     "div",
     { class: "bar" },
     isStuck &&
       mayCall("resume") &&
       button(t("actor.resume"), () => askToResume(run).then(refresh), { quiet: false }),
-    signals.length > 0 && button(t("run.signal"), signal, { quiet: !awaited }),
+    signalButton(run, status.waiting_for, workflow, mayCall, refresh),
     (isStuck || !status.cancel_requested) &&
       mayCall("cancel") &&
       button(t("run.cancel"), () => askToCancel(run).then(refresh)),
