@@ -6,6 +6,8 @@ import { h, replace, wordsOf } from "./page.js";
 
 /** @typedef {import("./api.js").Submission} Submission */
 
+const GUARDED = "button[type=submit], dialog .actions button";
+
 /** A UUID. Browsers offer `crypto.randomUUID` to pages from localhost and over TLS only. */
 const randomKey = () =>
   "xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx".replace(/x/g, () =>
@@ -102,18 +104,23 @@ export function onSubmit(form, outcome, act, done) {
   });
 }
 
-// A response can arrive between the two clicks of a double click, and the first click can open a
-// dialog whose button is then under the pointer. A key that is held down does the same.
+// A response can arrive between the two clicks of a double click. The first click can also open or
+// close a dialog, so that the second finds another button under the pointer.
+let wasOnGuarded = false;
 document.addEventListener(
   "click",
   (event) => {
-    if (event.detail < 2 || !(event.target instanceof Element)) return;
-    if (!event.target.closest("button[type=submit], dialog .actions button")) return;
-    event.preventDefault();
-    event.stopPropagation();
+    const isOnGuarded = event.target instanceof Element && event.target.closest(GUARDED) !== null;
+    if (event.detail < 2) {
+      wasOnGuarded = isOnGuarded;
+    } else if (wasOnGuarded || isOnGuarded) {
+      event.preventDefault();
+      event.stopPropagation();
+    }
   },
   { capture: true },
 );
+// A key that is held down would also submit again.
 document.addEventListener("keydown", (event) => {
   if (!event.repeat || event.key !== "Enter" || !(event.target instanceof Element)) return;
   if (event.target.matches("form :is(input, button)")) event.preventDefault();
