@@ -15,10 +15,10 @@ namespace {
 
 bool is_operators_change(std::string_view path) {
   if (!path.starts_with("/admin/v1/")) return false;
-  // A backup, checks, a processor's own requests, and the many requests of a restore.
-  if (path == "/admin/v1/backup") return false;
-  constexpr std::array endings{"/members/check", "/command", "/query", "/contents",
-                               "/restore/backup"};
+  // A backup, a sign-out, checks, a processor's own requests, and the many requests of a restore.
+  if (path == "/admin/v1/backup" || path == "/admin/v1/sign-in") return false;
+  constexpr std::array endings{"/members/check", "/sessions", "/command",
+                               "/query",         "/contents", "/restore/backup"};
   return std::ranges::none_of(endings, [path](const char* end) { return path.ends_with(end); });
 }
 

@@ -61,6 +61,8 @@ class SignOutTest(unittest.TestCase):
                            == [200, 403, 200, 200], f"one ended sign-in on node {node.id}")
 
         wait_until_ended()
+        self.assertNotIn(b"/admin/v1/sign-in",
+                         send(second, "GET", "/admin/v1/activity", later).body)
         cluster.kill_all()
         cluster.start()
         wait_until_ended()

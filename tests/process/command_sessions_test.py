@@ -1,0 +1,34 @@
+"""A group's text command in a session."""
+
+import unittest
+
+from actor_routes_test import request
+from cluster import Cluster
+from levels import wait_for_level
+from programs import program
+
+TENANT = "/admin/v1/groups/tenant:acme"
+
+
+class CommandSessionsTest(unittest.TestCase):
+    def setUp(self) -> None:
+        cluster = self.enterContext(Cluster(1))
+        [self.node] = cluster.nodes
+        self.node.program = program("unruly_kind")
+        cluster.start()
+        self.assertEqual(request(self.node, "PUT", TENANT).status, 200)
+        wait_for_level(cluster.nodes)
+
+    def open_session(self) -> str:
+        """The target of the session's command."""
+        opened = request(self.node, "POST", TENANT + "/sessions", "")
+        self.assertEqual(opened.status, 200, opened.body)
+        return f"{TENANT}/command?session={opened.json()['session']}"
+
+    def test_a_session_is_no_event_for_operators(self) -> None:
+        self.assertEqual(request(self.node, "POST", self.open_session(), "note").status, 200)
+        self.assertNotIn("/sessions", str(self.node.get_json("/admin/v1/activity")))
+
+
+if __name__ == "__main__":
+    unittest.main()
