@@ -5,6 +5,7 @@
 #include "cluster/placement/directory/tenant_apps.hpp"
 #include "codec/group_name.hpp"
 #include "codec/session_codec.hpp"
+#include "codec/session_errors.hpp"
 #include "groups/requests/local_backend.hpp"
 #include "http/access/client_replies.hpp"
 #include "http/admin/missing_group.hpp"
@@ -92,6 +93,15 @@ void open_command_session(const exchange_ptr& call, const group& to, const text_
   });
 }
 
+/// A session sends a stored rejection as `refused`, with the processor's code in the message.
+completion with_stored_rejection(completion done) {
+  return [done = std::move(done)](result r) {
+    auto stored = r ? std::nullopt : codec::stored_rejection_in(r.error());
+    if (stored) return done(raft::unexpected(*std::move(stored)));
+    done(std::move(r));
+  };
+}
+
 void call_command(const exchange_ptr& call, const group& to, const text_form& form,
                   const guard& door) {
   propose_options options;
@@ -102,6 +112,7 @@ void call_command(const exchange_ptr& call, const group& to, const text_form& fo
   const bool is_operator = is_from_operator(*call, door);
   auto bytes = bytes_of_typed(call->request().body, form.read_command, is_operator);
   if (!bytes) return call->respond(bytes.error());
+  auto done = answer_as_text(call, form.show_command_answer, true, is_operator);
   if (const auto text = query->values.find("session")) {
     const auto id = parse_number(*text, 1, UINT64_MAX);
     if (!id) return call->respond(invalid_argument("session: is not the ID of a session"));
@@ -109,9 +120,9 @@ void call_command(const exchange_ptr& call, const group& to, const text_form& fo
     *bytes = raft::bytes(
         codec::encode_session({.client = *id, .sequence = 1, .acked = 1}, bytes->view()));
     options.in_session = true;
+    done = with_stored_rejection(std::move(done));
   }
-  to.propose(std::move(*bytes), with_trace(call, options),
-             answer_as_text(call, form.show_command_answer, true, is_operator));
+  to.propose(std::move(*bytes), with_trace(call, options), std::move(done));
 }
 
 /// The end of a wait without a change is no failure, and its lack of data no empty response.

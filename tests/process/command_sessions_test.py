@@ -25,6 +25,13 @@ class CommandSessionsTest(unittest.TestCase):
         self.assertEqual(opened.status, 200, opened.body)
         return f"{TENANT}/command?session={opened.json()['session']}"
 
+    def test_a_repeat_gets_the_processors_own_rejection(self) -> None:
+        target = self.open_session()
+        for text in ("invalid", "invalid", "note"):
+            failure = request(self.node, "POST", target, text).json()
+            self.assertEqual((failure["code"], failure["message"]),
+                             ("invalid_argument", "that is no command"))
+
     def test_a_session_is_no_event_for_operators(self) -> None:
         self.assertEqual(request(self.node, "POST", self.open_session(), "note").status, 200)
         self.assertNotIn("/sessions", str(self.node.get_json("/admin/v1/activity")))
