@@ -277,7 +277,9 @@ reply configuration_items::write(const cfg::remove& c, persistence::state_batch&
 
 reply configuration_items::write(const cfg::remove_matching& c, persistence::state_batch& batch) {
   if (!codec::supports(codec::applied_level(), codec::feature::conditional_removals)) {
-    return operation_failed("Configuration", "the feature level has no conditional removal");
+    // What a release without this command replies.
+    return operation_failed("Configuration",
+                            "verb: " + std::string(cfg::verb_remove_matching) + " is unknown");
   }
   const auto before = look_up(batch, c.what.key);
   if (!before) return malformed_state(c.what.key);

@@ -34,6 +34,19 @@ TEST_CASE("a conditional removal spares a configuration with another digest", "[
   CHECK(write(g, cfg::remove_matching{removal(app), digest("a=2")}).done);
 }
 
+TEST_CASE("below level 8, a conditional removal is rejected like an unknown command",
+          "[configuration]") {
+  const auto misspelt = [](std::string text) {
+    return text.replace(text.find("MATCHING"), 8, "MISSPELT");
+  };
+  const codec::applying_at level(codec::group_level::level_7);
+  configuration_group g;
+  const auto command = cfg::encode(cfg::remove_matching{removal(app), digest("a=1")});
+  const auto rejected = g.apply(command);
+  REQUIRE_FALSE(rejected.success);
+  CHECK(misspelt(rejected.error) == g.apply(misspelt(command)).error);
+}
+
 TEST_CASE("a configuration keeps its id and its creator, and what a publication leaves unsaid",
           "[configuration]") {
   configuration_group g;
