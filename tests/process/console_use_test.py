@@ -206,7 +206,7 @@ class ReturningNodeTest(ConsoleCase):
         self.assertEqual(self.share_of(away)["catching_up"], 0, "it is down")
         away.start()
         text = label("catchingUp", id=away.id, count=1, all=self.share_of(away)["replicas"])
-        for page in ("start", "nodes"):
+        for page in ("start", "nodes", "map"):
             self.go(page)
             self.browser.wait_text("h1", label(page))
             self.browser.wait_text(".catching-up", text)

@@ -10,6 +10,7 @@ import { filtersOf } from "./filters.js";
 import { conditions, countCards, groupLink } from "./group_lists.js";
 import { failoverSteps, leadersGained } from "./map_failover.js";
 import { NodeMap } from "./map_nodes.js";
+import { catchingUpNotices } from "./node_notes.js";
 
 /** @typedef {import("../language.js").TextKey} TextKey */
 /** @typedef {import("../overview.js").Overview} Overview */
@@ -166,6 +167,7 @@ export function mapPage(_, context) {
       ),
       failoverSteps(outage, overview),
       isFiltered && h("p", { class: "dim" }, t("map.matching", shown)),
+      catchingUpNotices(nodes),
       map.draw(nodes, named, gainOf),
       graphCards(writeGraphsOfCluster),
       placementHint(overview),
