@@ -166,6 +166,8 @@ class FiveNodesTest(OutageCase):
             wait_until(lambda card=card: self.count(card) == self.count(f"{card}.fails") > 0,
                        f"the unavailable replicas of node {node.id}")
         self.wait_nodes([3, 4, 5], [])
+        self.assertNotRegex(browser.text(".failover"),
+                            label("failover.rebuilt", count=".*", all=".*"))
 
         self.go("kind/tenant?only=leaderless")
         rows = wait_until(lambda: self.rows("groups"), "the groups without a leader")

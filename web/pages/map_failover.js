@@ -67,13 +67,14 @@ function pauseStep({ majority, leaderless, recovered, longest_pause_ms: pauseMs 
 function repairStep(outage, { placement, total, nodes }) {
   const { replicas_rebuilt: rebuilt, replicas_left: left } = outage;
   const all = rebuilt + left;
-  if (all === 0) return null;
+  // Without a majority, this node cannot know what the others have rebuilt.
+  if (all === 0 || !outage.majority) return null;
   if (placement === "disabled") {
     return step("plain", t("failover.notRebuilt"), t("failover.noPlacement"));
   }
   const title = t("failover.rebuilt", { count: number(rebuilt), all: number(all) });
   if (left === 0) return step("good", title, t("failover.whole"));
-  const isDelayed = outage.majority && placement === "running" && !nodes.some(({ lost }) => lost);
+  const isDelayed = placement === "running" && !nodes.some(({ lost }) => lost);
   const whyNot = t(isDelayed ? "failover.delayed" : "failover.waiting");
   return step(
     "warn",
