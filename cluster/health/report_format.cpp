@@ -7,10 +7,14 @@
 
 namespace troupe::groups {
 
+/// Beyond any steady clock, and low enough for find_outage() to subtract times as signed numbers.
+constexpr codec::as::at_most history_time_rule{std::uint64_t{1} << 53U};
+
 void fields(auto& f, codec::is<node_contact> auto& m) {
   f("node", m.node);
-  f("from_ms", m.from_ms);
+  f("from_ms", m.from_ms, history_time_rule);
   f("to_ms", m.to_ms);
+  f.require(m.to_ms <= history_time_rule.max || m.to_ms == contact_not_ended, "to_ms: is too late");
 }
 
 void fields(auto& f, codec::is<leader_change> auto& m) {
@@ -18,16 +22,17 @@ void fields(auto& f, codec::is<leader_change> auto& m) {
   f("term", m.term);
   f("from", m.from);
   f("to", m.to);
+  f.require(!m.to.is_none(), "to: is 0");
   f("arrival", m.arrival, codec::as::at_most{std::to_underlying(leader_arrival::returned)});
   f("voters", m.voters, placement::node_list_rule);
-  f("lost_ms", m.lost_ms);
-  f("found_ms", m.found_ms);
+  f("lost_ms", m.lost_ms, history_time_rule);
+  f("found_ms", m.found_ms, history_time_rule);
 }
 
 void fields(auto& f, codec::is<history_report> auto& m) {
-  f("now_ms", m.now_ms);
+  f("now_ms", m.now_ms, history_time_rule);
   f("contacts", m.contacts, codec::as::list{contacts_max, "contact", codec::as::tuple{3}});
-  f("changes_since_ms", m.changes_since_ms);
+  f("changes_since_ms", m.changes_since_ms, history_time_rule);
   f("changes", m.changes, codec::as::list{leader_changes_max, "change", codec::as::tuple{8}});
 }
 

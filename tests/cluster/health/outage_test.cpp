@@ -115,4 +115,25 @@ TEST_CASE("a history has the bytes of the wire format") {
   CHECK(!decode_history(bytes.substr(0, bytes.size() - 1)));
 }
 
+TEST_CASE("a history with an impossible time or a change to no leader is rejected") {
+  constexpr std::uint64_t impossible_ms = std::uint64_t{1} << 63U;
+  auto all = histories_from({one});
+  elect(all, three, 50'000, 50'120);
+  auto& history = all.nodes.at(one).report;
+  REQUIRE(decode_history(encode_history(history)));
+  SECTION("the present") {
+    history.now_ms = impossible_ms;
+  }
+  SECTION("the end of a contact") {
+    history.contacts.at(0).to_ms = impossible_ms;
+  }
+  SECTION("the end of a pause") {
+    history.changes.at(0).found_ms = impossible_ms;
+  }
+  SECTION("the leader") {
+    history.changes.at(0).to = node_id{};
+  }
+  CHECK(!decode_history(encode_history(history)));
+}
+
 }  // namespace troupe::health::testing::outage_test
