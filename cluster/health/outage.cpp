@@ -229,7 +229,8 @@ std::optional<std::int64_t> length_of_pause(const seen_change& seen, const stret
   if (cause.start == periods.front().start) return std::nullopt;
   if (seen.is_return()) return cause.end - cause.start;
   // The replica's own start is on the same clock as the end, so every request gets the same figure.
-  const stretch near_cause{cause.start - tolerance, cause.start + tolerance};
+  // A later one would omit the time in which a leader without a majority still sent messages.
+  const stretch near_cause{cause.start - tolerance, cause.start};
   const auto start = near_cause.contains(seen.lasted.start) ? seen.lasted.start : cause.start;
   return std::max<instant>(seen.lasted.end - start, 0);
 }

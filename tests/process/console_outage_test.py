@@ -117,8 +117,9 @@ class ThreeNodesTest(OutageCase):
             self.wait_nodes([seen["node"]], [])
             shown_ms = self.pause_ms()
             self.assertGreaterEqual(shown_ms, 800)  # the nodes suspect it no sooner
-            longest_ms = max(group["paused_ms"] for group in seen["groups"].values())
-            self.assertAlmostEqual(shown_ms, longest_ms, delta=100)  # it is shown in tenths
+            longest_ms = max(group["paused_ms"] or 0 for group in seen["groups"].values())
+            # It is rounded down to tenths, and each request relates the clocks again.
+            self.assertAlmostEqual(shown_ms, longest_ms, delta=200)
             self.browser.open("about:blank")
             local("heal")
 

@@ -78,6 +78,15 @@ TEST_CASE("a pause lasts from the loss of the majority, although the new leader 
   CHECK(found.longest_pause_ms == 100'200);
 }
 
+TEST_CASE("a pause starts with the loss of the majority, although its leader noticed it later") {
+  auto all = histories_from({one});
+  for (const auto id : {two, three}) interrupt(all, one, id, 50'000, 150'000);
+  elect(all, one, 50'400, 150'200);
+  const auto found = find_outage(healthy(), all);
+  REQUIRE(found.groups.size() == 1);
+  CHECK(found.groups[0].paused_ms == 100'200);
+}
+
 TEST_CASE("a loss that no node remembers has no time") {
   auto seen = healthy();
   kill(seen, three);
