@@ -1,6 +1,8 @@
 #include "http/health/outage_route.hpp"
 
 #include <array>
+#include <atomic>
+#include <cstddef>
 #include <map>
 #include <optional>
 #include <utility>
@@ -14,6 +16,10 @@ namespace troupe::http {
 namespace {
 
 using outage_json = nlohmann::ordered_json;
+using outage_request_count = std::atomic<std::size_t>;
+
+/// Each has a thread, a copy of the survey and all nodes' histories.
+constexpr std::size_t outage_requests_max = 16;
 
 outage_json ms_or_null(std::optional<std::int64_t> ms) {
   return ms ? outage_json(*ms) : outage_json();
@@ -68,14 +74,22 @@ response describe_outage(const health::outage& found, std::uint64_t limit) {
                       {"groups", std::move(listed)}});
 }
 
-void show_outage(groups::health_surveyor& surveyor, const exchange_ptr& call) {
+void show_outage(groups::health_surveyor& surveyor,
+                 const std::shared_ptr<outage_request_count>& in_progress,
+                 const exchange_ptr& call) {
   parameters query;
   if (!query.add_form(call->request().query)) {
     return call->respond(invalid_argument("query: has a malformed percent-encoding"));
   }
   const auto limit = parse_number(query.find("limit").value_or("50"), 0, UINT32_MAX);
   if (!limit) return call->respond(invalid_argument("limit: is not a number, such as 0 or 50"));
-  surveyor.survey_outage([call, most = *limit](const health::outage& found) {
+  // Released on every path, including a survey that is dropped.
+  const std::shared_ptr<void> slot(nullptr, [in_progress](void*) { --*in_progress; });
+  if (++*in_progress > outage_requests_max) {
+    return call->respond(
+        answer_of({error_code::overloaded, "too many outage requests are in progress", {}}));
+  }
+  surveyor.survey_outage([call, slot, most = *limit](const health::outage& found) {
     call->respond(describe_outage(found, most));
   });
 }
@@ -83,9 +97,11 @@ void show_outage(groups::health_surveyor& surveyor, const exchange_ptr& call) {
 }  // namespace
 
 void add_outage_route(router& routes, const std::shared_ptr<groups::health_surveyor>& surveyor) {
-  routes.add("GET", "/admin/v1/outage", [surveyor](const exchange_ptr& call, const std::string&) {
-    show_outage(*surveyor, call);
-  });
+  const auto in_progress = std::make_shared<outage_request_count>();
+  routes.add("GET", "/admin/v1/outage",
+             [surveyor, in_progress](const exchange_ptr& call, const std::string&) {
+               show_outage(*surveyor, in_progress, call);
+             });
 }
 
 }  // namespace troupe::http

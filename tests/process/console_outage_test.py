@@ -1,5 +1,6 @@
 """The map during and after an outage states what has happened, and agrees with troupectl local."""
 
+import concurrent.futures
 import contextlib
 import json
 import re
@@ -86,6 +87,20 @@ class ThreeNodesTest(OutageCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         self.wait_nodes([], [])
         self.browser.wait_text(".failover", label("failover.removed", node=3))
+
+    def test_requests_that_wait_for_a_hung_node_are_limited(self) -> None:
+        cluster = self.enterContext(Cluster(3))
+        cluster.start()
+        node, _, hung = cluster.nodes
+
+        def status(_: int) -> int:
+            with contextlib.closing(node.client()) as client:
+                return int(client.request("GET", "/admin/v1/outage").status)
+
+        hung.pause()
+        with concurrent.futures.ThreadPoolExecutor(24) as pool:
+            self.assertEqual(set(pool.map(status, range(24))), {200, 429})
+        wait_until(lambda: status(0) == 200, "a request that is served again")
 
     def test_the_pause_of_idle_groups_includes_the_detection_as_in_troupectl(self) -> None:
         http, peer = cluster_ports()
