@@ -165,7 +165,7 @@ class LocalTest(unittest.TestCase):
         self.disturb("kill", "3")
         self.command("local", "pause", "3", code=1)
         healed = self.disturb("heal", "--data-dir", str(self.directory / "troupe-data"))
-        self.assertEqual(healed["groups"], {})  # No node remembers the outage.
+        self.assertIn(healed["groups"]["kv"]["leader"], (1, 2, 3))
         self.assertEqual(self.command("kv", "get", "hello"), "world")
 
     def test_a_lasting_fault_names_the_command_that_undoes_it(self) -> None:
@@ -228,7 +228,7 @@ class LocalTest(unittest.TestCase):
                 self.assertEqual(len(self.pids), nodes)
                 for fault in ("kill", "pause", "isolate"):
                     groups = self.disturb(fault, str(nodes))["groups"]
-                    has_quorum = groups is not None and groups.get("kv", {"quorum": True})["quorum"]
+                    has_quorum = groups.get("kv", {"quorum": True})["quorum"]
                     self.assertEqual(has_quorum, nodes > 2 or (nodes, fault) == (1, "isolate"))
                     if has_quorum:
                         self.command("kv", "put", "during", fault)

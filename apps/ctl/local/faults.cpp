@@ -67,11 +67,9 @@ const nlohmann::json& paused_groups_of(const nlohmann::json& found) {
   return found.is_null() ? none : found.at("groups");
 }
 
-/// Without the pauses that had ended before the command. The group that the user has named comes
-/// first.
+/// Without the pauses that had ended before the command.
 std::vector<nlohmann::json> affected_groups(const nlohmann::json& found,
-                                            const nlohmann::json& before,
-                                            const std::string& named) {
+                                            const nlohmann::json& before) {
   std::map<std::string, nlohmann::json> terms;
   for (const auto& group : paused_groups_of(before)) {
     terms[cell(group.at("name"))] = group.at("term");
@@ -80,9 +78,20 @@ std::vector<nlohmann::json> affected_groups(const nlohmann::json& found,
   for (const auto& group : paused_groups_of(found)) {
     const auto name = cell(group.at("name"));
     if (!group.at("term").is_null() && group.at("term") == terms[name]) continue;
-    affected.insert(name == named ? affected.begin() : affected.end(), group);
+    affected.push_back(group);
   }
   return affected;
+}
+
+/// Adds the groups that the outage does not have, without a pause: no node reports one while all
+/// are down, and none remembers it afterwards. A group whose leader is 0 has no quorum.
+void add_untimed_groups(std::vector<nlohmann::json>& affected, std::map<std::string, int> leaders) {
+  for (const auto& group : affected) leaders.erase(cell(group.at("name")));
+  for (const auto& [name, leader] : leaders) {
+    auto& group = affected.emplace_back();
+    group = {{"name", name}, {"quorum", leader != 0}, {"leader", nullptr}, {"paused_ms", nullptr}};
+    if (leader != 0) group["leader"] = leader;
+  }
 }
 
 /// scripts/demo.sh reads this text.
@@ -247,8 +256,24 @@ outcome fault_injector::apply(const std::string& action, const std::string& targ
   if (!after) return raft::unexpected(after.error());
   nlohmann::json found;
   const auto obstacle = follow(*before, victim, found);
-  const auto affected = affected_groups(found, earlier ? *earlier : nlohmann::json(), named);
   if (action == "isolate" && !has_no_link) await_not_ready(session_, *find_node(*after, id));
+
+  const bool is_none_left = std::ranges::all_of(*after, &node_status::is_disturbed);
+  std::map<std::string, int> new_leaders;
+  if (is_none_left) {
+    for (const auto& each : seen.groups) new_leaders[each.first] = 0;
+  } else if (!found.is_null()) {
+    const auto now = look(*after);
+    for (const auto& [name, leader] : now.groups) {
+      const int former = seen.groups[name].node;
+      if (leader.node != 0 && (former == 0 || former == victim)) new_leaders[name] = leader.node;
+    }
+  }
+  auto affected = affected_groups(found, earlier ? *earlier : nlohmann::json());
+  add_untimed_groups(affected, std::move(new_leaders));
+  std::stable_partition(affected.begin(), affected.end(), [&named](const nlohmann::json& group) {
+    return cell(group.at("name")) == named;
+  });
 
   auto text = headline(action, id) + (named.empty() ? "" : ", the leader of " + named);
   if ((action == "restart" || action == "resume") && find_node(*after, id)->is_isolated) {
@@ -258,13 +283,14 @@ outcome fault_injector::apply(const std::string& action, const std::string& targ
     text += "\n  it is the only node, so it has no link to cut";
   } else if (seen.is_denied) {
     text += "\n  showing leaders needs an administrator's token; see troupectl login";
-  } else if (std::ranges::all_of(*after, &node_status::is_disturbed)) {
+  } else if (is_none_left) {
     text += "\n  no node is left; writes are paused until a majority returns";
   } else if (affected.empty() && victim != 0 && obstacle.empty() && !found.is_null() &&
              !found.at("recovered").is_null()) {
     text += "\n  it led no group; writes continue";
   }
-  const auto groups = found.is_null() ? nlohmann::json() : groups_as_json(affected);
+  const bool are_groups_known = is_none_left ? !seen.is_denied : !found.is_null();
+  const auto groups = are_groups_known ? groups_as_json(affected) : nlohmann::json();
   static_cast<void>(report(session_,
                            {{"action", action},
                             {"node", id == 0 ? nlohmann::json() : nlohmann::json(id)},
