@@ -185,6 +185,18 @@ class LocalTest(unittest.TestCase):
             self.assertIn("still isolated", self.command("local", action, "1"))
         self.assertNotIn("still isolated", self.command("local", "resume", "2"))
 
+    def test_a_node_can_be_isolated_although_one_started_by_hand_still_reaches_it(self) -> None:
+        self.start()
+        members = ",".join(f"{n + 1}={LOOPBACK}:{self.peer + n}" for n in range(4))
+        joined = self.enterContext(subprocess.Popen(
+            [program("trouped"), "--node-id", "4", "--members", members, "--join",
+             "--http", f"{LOOPBACK}:{self.http + 3}", "--data-dir", str(self.directory / "joined")],
+            env=os.environ | {"TROUPE_DEVELOPMENT": "true"},
+            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
+        self.addCleanup(joined.kill)
+        self.command("member", "add", "4", f"{LOOPBACK}:{self.peer + 3}", "--promote")
+        self.assertEqual(self.disturb("isolate", "3")["node"], 3)
+
     def test_a_command_for_another_node_or_cluster_changes_nothing(self) -> None:
         self.start()
         for arguments, code in (("0", 1), ("4", 1), ("leader:none", 1), ("leader:", 2), ("1x", 2),

@@ -44,9 +44,14 @@ raft::expected<nlohmann::json, failure> ask_for_outage(const session& s, cluster
 /// Empty once the outage has what the launcher has done, and each group with a quorum has a leader.
 std::string awaited_in(const nlohmann::json& found, const cluster_status& nodes) {
   if (found.is_null()) return {};
-  for (const auto& id : found.at("reachable")) {
-    const auto* node = find_node(nodes, id.get<int>());
-    if (node != nullptr && node->is_disturbed()) return node->name() + " still seems reachable";
+  const auto reachable = found.at("reachable").get<std::vector<int>>();
+  // A node that the launcher did not start still reaches the isolated ones.
+  const bool has_uncut_links =
+      std::ranges::any_of(reachable, [&nodes](int id) { return find_node(nodes, id) == nullptr; });
+  for (const int id : reachable) {
+    const auto* node = find_node(nodes, id);
+    if (node == nullptr || (has_uncut_links && node->state == process_state::running)) continue;
+    if (node->is_disturbed()) return node->name() + " still seems reachable";
   }
   for (const auto& absent : found.at("nodes")) {
     const auto* node = find_node(nodes, absent.at("id").get<int>());
