@@ -78,7 +78,7 @@ kill_leader() {
   [[ $report =~ $pattern ]] || die "$report"
   KILLED=${BASH_REMATCH[1]}
   step "kill -9 node $KILLED, the leader of $DEMO_GROUP"
-  say "${BASH_REMATCH[2]}; a write succeeded ${BASH_REMATCH[3]} ms after the kill"
+  say "${BASH_REMATCH[2]}; writes paused for ${BASH_REMATCH[3]} ms"
 }
 
 demo() {
