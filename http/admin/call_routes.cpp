@@ -94,11 +94,18 @@ void open_command_session(const exchange_ptr& call, const group& to, const text_
 }
 
 /// A session sends a stored rejection as `refused`, with the processor's code in the message.
-completion with_stored_rejection(completion done) {
-  return [done = std::move(done)](result r) {
-    auto stored = r ? std::nullopt : codec::stored_rejection_in(r.error());
-    if (stored) return done(raft::unexpected(*std::move(stored)));
-    done(std::move(r));
+/// Every repeat gets it again, so it is not retriable, whatever that code is.
+completion with_stored_rejection(const exchange_ptr& call, bool is_operator, completion done) {
+  return [call, is_operator, done = std::move(done)](result r) {
+    const auto stored = r ? std::nullopt : codec::stored_rejection_in(r.error());
+    if (!stored) return done(std::move(r));
+    const auto why = is_operator ? *stored : without_processor_exception(*stored);
+    nlohmann::ordered_json body{{"code", name_of(why.code)},
+                                {"message", why.message},
+                                {"retriable", false},
+                                {"stored", true}};
+    if (const auto reason = name_of(why.reason); !reason.empty()) body["reason"] = reason;
+    call->respond(json_answer(status_of(why.code), body));
   };
 }
 
@@ -120,7 +127,7 @@ void call_command(const exchange_ptr& call, const group& to, const text_form& fo
     *bytes = raft::bytes(
         codec::encode_session({.client = *id, .sequence = 1, .acked = 1}, bytes->view()));
     options.in_session = true;
-    done = with_stored_rejection(std::move(done));
+    done = with_stored_rejection(call, is_operator, std::move(done));
   }
   to.propose(std::move(*bytes), with_trace(call, options), std::move(done));
 }

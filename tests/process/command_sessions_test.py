@@ -32,6 +32,13 @@ class CommandSessionsTest(unittest.TestCase):
             self.assertEqual((failure["code"], failure["message"]),
                              ("invalid_argument", "that is no command"))
 
+    def test_a_stored_rejection_is_not_retriable(self) -> None:
+        target = self.open_session()
+        request(self.node, "POST", target, "overloaded")
+        self.assertEqual(request(self.node, "POST", target, "overloaded").json(),
+                         {"code": "overloaded", "message": "it is too busy", "retriable": False,
+                          "stored": True})
+
     def test_a_session_is_no_event_for_operators(self) -> None:
         self.assertEqual(request(self.node, "POST", self.open_session(), "note").status, 200)
         self.assertNotIn("/sessions", str(self.node.get_json("/admin/v1/activity")))

@@ -1,9 +1,9 @@
 // A server whose kind `tenant` misbehaves on request. While the file that the variable BROKEN names
 // exists, the factory throws for the keys that start with "throws", and does not return for those
-// that start with "hangs". The processor throws for the command "throw", rejects "invalid" with
-// that code, and obeys "write N MiB", "allocate 4 GiB [slowly] [in small blocks]" and
-// "keep 400 MiB". The group `formless` has no text form, and that of the kind `garbled` throws for
-// every response.
+// that start with "hangs". The processor throws for the command "throw", rejects "invalid" and
+// "overloaded" with those codes, and obeys "write N MiB",
+// "allocate 4 GiB [slowly] [in small blocks]" and "keep 400 MiB". The group `formless` has no text
+// form, and that of the kind `garbled` throws for every response.
 //
 // The kind `records` stores each command. "clear" erases them all, "clear in a second" lets them
 // expire, and a command that starts with "lie" only claims to free space. One that starts with
@@ -38,6 +38,11 @@ class thrower final : public troupe::processor {
     if (entry.data.view() == "invalid") {
       auto rejection = troupe::reply::refused("that is no command");
       rejection.code = troupe::error_code::invalid_argument;
+      return rejection;
+    }
+    if (entry.data.view() == "overloaded") {
+      auto rejection = troupe::reply::refused("it is too busy");
+      rejection.code = troupe::error_code::overloaded;
       return rejection;
     }
     if (entry.data.view().starts_with("write ") && entry.data.view().ends_with(" MiB")) {
