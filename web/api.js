@@ -101,19 +101,22 @@ export class Rejection extends Failure {
   /**
    * @param {number} status
    * @param {string} message
-   * @param {unknown} [code] the error code in the response
+   * @param {{code?: unknown, reason?: string, stored?: boolean}} [more] members of the response
    */
-  constructor(status, message, code) {
+  constructor(status, message, { code, reason, stored = false } = {}) {
     super(message ? plainRejection(message) : t("error.status", { status }));
     this.status = status;
     this.code = code;
+    this.reason = reason;
+    /** A session has stored it as the outcome of its command. */
+    this.isStored = stored;
     /** The signed-in user does not have permission. */
     this.forbidden = status === 403 && /authorization failed/.test(message);
     /** No user is signed in. */
     this.unknownUser = status === 403 && !this.forbidden && UNKNOWN_USER.test(message);
     /** Another user has published in the meantime. */
     this.raced = /server md5 may have changed/.test(message);
-    this.isTransient = (status >= 500 && !this.raced) || TRANSIENT.includes(status);
+    this.isTransient = !stored && ((status >= 500 && !this.raced) || TRANSIENT.includes(status));
     if (this.raced) this.message = t("error.raced");
     if (this.forbidden) this.message = t("error.forbidden");
     const [, action, resource] = MISSING_PERMISSION.exec(message) ?? [];
@@ -131,8 +134,8 @@ async function rejectionOf(response, isChange) {
   const text = await response.text();
   let rejection;
   try {
-    const { data, message, code } = JSON.parse(text);
-    rejection = new Rejection(status, typeof data === "string" ? data : message, code);
+    const { data, message, ...more } = JSON.parse(text);
+    rejection = new Rejection(status, typeof data === "string" ? data : message, more);
   } catch {
     // The body is plain text.
     rejection = new Rejection(status, text);
@@ -141,7 +144,7 @@ async function rejectionOf(response, isChange) {
     typeof rejection.code === "string"
       ? ["outcome_unknown", "internal"].includes(rejection.code)
       : status === 500 && !NOT_APPLIED.test(text);
-  return isChange && isUnknown ? rejection.withUnknownOutcome() : rejection;
+  return isChange && isUnknown && !rejection.isStored ? rejection.withUnknownOutcome() : rejection;
 }
 
 /**
@@ -439,11 +442,17 @@ export const cluster = {
    * @param {string} text
    * @param {Submission} submission
    */
-  async command(group, text, { kept }) {
+  async command(group, text, { kept, isRepeat }) {
     const path = groupPath(group);
     kept.opened ??= await json("POST", `${path}/sessions`, {}, { body: "", changesNothing: true });
     const { session } = kept.opened;
-    return (await request("POST", `${path}/command`, { session }, { body: text })).text();
+    try {
+      return (await request("POST", `${path}/command`, { session }, { body: text })).text();
+    } catch (failure) {
+      // This says nothing about the earlier attempt, so the input must not get a new session.
+      const isLost = failure instanceof Rejection && failure.reason === "unknown_session";
+      throw isLost && isRepeat ? new Failure(t("call.forgotten")) : failure;
+    }
   },
   /**
    * @param {string} group

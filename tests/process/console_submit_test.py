@@ -6,6 +6,7 @@ from typing import Any
 import run_requests_test
 from console_case import CONFIGS, ConsoleCase, label
 from console_submitting import SUBMIT, SubmittingCase
+from levels import wait_for_level
 from scripted_worker import ScriptedWorker
 from waiting import wait_until
 
@@ -126,6 +127,41 @@ class SubmitTest(SubmittingCase):
             self.assertEqual([self.typed(name) for name in ("key", "value", "ttl")], wanted)
             if any(wanted):
                 self.browser.click("dialog button", label("draft.drop"))
+
+
+class CommandSessionTest(SubmittingCase):
+    server = "unruly_kind"
+
+    def send(self, shown: str) -> None:
+        self.browser.click(".calls [value=command]")
+        self.browser.wait_text(".calls [role=alert]", shown)
+
+    def lose_command(self, group: str, text: str) -> None:
+        self.ask("PUT", f"/admin/v1/groups/{group}")
+        wait_for_level([self.node])
+        self.visit(f"group/{group}")
+        self.browser.element(".calls:not([hidden])")
+        self.browser.type("#call", text)
+        self.proxy.arm()
+        self.proxy.released.set()
+        self.send(label("error.unknown"))
+
+    def test_a_command_whose_session_has_expired_gets_no_new_one(self) -> None:
+        # The group has never known this session, which it cannot tell from an expired one.
+        self.proxy.replaced = {b'"session":"': b'"session":"1","unused":"'}
+        self.lose_command("tenant:expired", "note")
+        self.proxy.replaced = {}
+        for _ in range(2):
+            self.send(label("call.forgotten"))
+        self.assertEqual(self.proxy.changes, self.proxy.changes[:1] * 3)
+
+    def test_a_command_that_its_processor_has_rejected_gets_a_new_session(self) -> None:
+        self.lose_command("tenant:busy", "overloaded")
+        for _ in range(2):
+            self.send("it is too busy")
+        lost, repeated, new = self.proxy.changes
+        self.assertEqual(repeated, lost)
+        self.assertNotEqual(new, lost)
 
 
 class PausedNodeTest(ConsoleCase):
