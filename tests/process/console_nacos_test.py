@@ -117,8 +117,8 @@ class ConsoleNacosTest(ConsoleCase):
         self.browser.wait_text("main [role=status]", "published")
         report = self.browser.text("main [role=status]")
         self.screenshot("configurations-imported")
-        for part in ("2 published, 1 skipped", "stray.yaml", "DEFAULT_GROUP/b.yaml: ",
-                     "DEFAULT_GROUP/c.yaml"):
+        for part in ("2 published, 1 skipped", "stray.yaml", "DEFAULT_GROUP/c.yaml",
+                     f"DEFAULT_GROUP/b.yaml: {label('config.blank')}"):
             self.assertIn(part, report)
         self.assertNotIn("undefined", report)
         self.assertEqual([self.published("c.yaml"), self.published("d.yaml")], ["c: kept", "d: 1"])

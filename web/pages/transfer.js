@@ -3,6 +3,7 @@ import { configurations } from "../api.js";
 import { ask, field } from "../dialog.js";
 import { t } from "../language.js";
 import { button, h, replace } from "../page.js";
+import { plainRejection } from "../rejection_texts.js";
 import { session } from "../session.js";
 
 /** @param {FormDataEntryValue | null} part */
@@ -48,7 +49,7 @@ function reportOf({ succCount, skipData = [], failData = [], unrecognizedData = 
   const nameOf = (one) => `${one.group}/${one.dataId}`;
   /** @type {[import("../language.js").TextKey, string[]][]} */
   const lists = [
-    ["import.failed", failData.map((one) => `${nameOf(one)}: ${one.reason}`)],
+    ["import.failed", failData.map((one) => `${nameOf(one)}: ${plainRejection(one.reason)}`)],
     ["import.unrecognized", unrecognizedData.map((one) => one.itemName)],
     ["import.skipped", skipData.map(nameOf)],
   ];
