@@ -88,7 +88,7 @@ class ConsoleActorsTest(ActorsCase):
         self.choose("[data-field=held_by]", "value")
         browser.type("[name='held_by.name']", "张三")
         self.send()
-        browser.wait_text(".result pre", "null")
+        browser.wait_text(".result", label("call.noValue"))
         wanted = {"text": text, "lowest": LOWEST, "highest": HIGHEST, "ratio": 0.001,
                   "is_open": True, "limit": None, "numbers": [ODD], "labels": {},
                   "held_by": {"name": "张三"}}
@@ -113,7 +113,7 @@ class ConsoleActorsTest(ActorsCase):
         browser.type(".call p input", "键-1")
         for _ in range(2):
             self.send()
-            browser.wait_text(".result pre", "null")
+            browser.wait_text(".result", label("call.noValue"))
         self.call("events", "record", text="third")
         browser.wait_text(".feed", "third")
         self.assertEqual([json.loads(row)["text"]

@@ -58,7 +58,10 @@ export function callForm(actor, handlers, structs, onResponse) {
   );
   onSubmit(form, result, act, (value) => {
     onResponse(choice.value, value);
-    const { times } = handlers[choice.selectedIndex];
+    const { times, isQuery } = handlers[choice.selectedIndex];
+    if (value === null && !isQuery) {
+      return result.append(h("p", { class: "dim" }, t("call.noValue")));
+    }
     result.append(
       h("p", { class: "dim" }, t("call.answer")),
       h("pre", { class: "content", tabindex: "0" }, valueLines(value, times.result)),

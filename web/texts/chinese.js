@@ -723,6 +723,7 @@ export const chinese = {
   "call.command": "发送命令",
   "call.answer": "响应",
   "call.empty": "（响应为空）",
+  "call.noValue": "命令已生效，没有返回值。",
   "call.forgotten": "该 Raft 组已不再保留此命令的会话，无法安全地重复提交。如需作为新命令发送，请重新加载页面。",
   "group.view": "以下是 Leader（节点 {source}）的视图。",
   "group.viewNoLeader": "目前没有已知的 Leader，写入需等待选举完成。以下是节点 {source} 的视图。",

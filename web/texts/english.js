@@ -722,6 +722,7 @@ export const english = {
   "call.command": "Send as command",
   "call.answer": "Response",
   "call.empty": "(empty response)",
+  "call.noValue": "The command was applied, and returned no value.",
   "call.forgotten": "The group has forgotten this command's session, so it cannot be repeated safely. To send it as a new command, reload the page.",
   "group.view": "This is the view of the leader, node {source}.",
   "group.viewNoLeader": "No leader is known, so writes wait for an election. This is the view of node {source}.",
