@@ -519,16 +519,23 @@ export const namespaces = {
     });
   },
   /**
-   * @param {string} id
+   * The route has no condition, so this first looks for another user's change.
+   * @param {{id: string, name: string, description: string}} seen
    * @param {string} name
    * @param {string} description
    */
-  rename: (id, name, description) =>
-    change("PUT", NAMESPACES, {
-      namespace: id,
+  async rename(seen, name, description) {
+    const now = (await namespaces.list()).find(({ id }) => id === seen.id);
+    const isExpected = [seen, { name, description }].some(
+      (one) => one.name === now?.name && one.description === now.description,
+    );
+    if (!isExpected) throw new Error(t("error.outdated"));
+    await change("PUT", NAMESPACES, {
+      namespace: seen.id,
       namespaceShowName: name,
       namespaceDesc: description,
-    }),
+    });
+  },
   /** @param {string} id */
   remove: (id) => change("DELETE", NAMESPACES, { namespaceId: id }),
 };

@@ -88,6 +88,29 @@ class SubmitTest(SubmittingCase):
         self.assertEqual(self.published("spared"), "a: 2")
         self.assertEqual(self.browser.text("dialog [role=alert]"), label("error.raced"))
 
+    def submit_outdated(self) -> None:
+        self.browser.click(SUBMIT)
+        self.browser.wait_text("dialog [role=alert]", label("error.outdated"))
+
+    def test_deleting_an_ended_run_spares_a_later_one_with_its_key(self) -> None:
+        self.begin_runs("again", "a")
+        self.ask("POST", "/admin/v1/apps/again/terminate-runs?type=order&key=a")
+        self.open_dialog("run/again/order/a", label("run.delete"))
+        self.ask("POST", "/admin/v1/apps/again/delete-runs?type=order&key=a")
+        wait_until(lambda: self.node.get_json("/actors/v1/again/order/a") is None, "no run")
+        self.ask("POST", "/actors/v1/again/order/a/start", "{}")
+        self.submit_outdated()
+        self.assertEqual(self.runs("again"), ["a"])
+
+    def test_renaming_a_namespace_does_not_revert_another_users_description(self) -> None:
+        path = "/nacos/v1/console/namespaces"
+        self.post(path, customNamespaceId="dev", namespaceName="Dev")
+        self.open_dialog("namespaces", label("change"))
+        self.fill(name="Mine")
+        self.ask("PUT", f"{path}?namespace=dev&namespaceShowName=Dev&namespaceDesc=theirs")
+        self.submit_outdated()
+        self.assertEqual(self.json(f"{path}?show=all&namespaceId=dev")["namespaceDesc"], "theirs")
+
     def key(self, name: str) -> Any:
         return self.json(f"/kv/v1?prefix={name}")["items"][0]
 

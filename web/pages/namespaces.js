@@ -45,7 +45,7 @@ const namespaceDialog = (old) =>
     act: (form, submission) => {
       const [name, description] = [String(form.get("name")), String(form.get("description"))];
       return old
-        ? namespaces.rename(old.id, name, description)
+        ? namespaces.rename(old, name, description)
         : namespaces.create(String(form.get("id")), name, description, submission);
     },
   });

@@ -39,28 +39,42 @@ const dialogOf = (how) => ({
  * @param {import("../api.js").Actor} run
  * @param {RunOperation} how
  * @param {() => void} refresh
+ * @param {number?} [endedMs] of the run that the user sees. An unfinished run has nothing to
+ *   compare, because it may restart itself at any time.
  */
-export function operationButton({ app, type, key }, how, refresh) {
+export function operationButton(run, how, refresh, endedMs) {
+  const { app, type, key } = run;
   const [label, why] = OPERATIONS[how];
+  /**
+   * The route has no condition, so this first looks whether the key has another run by now.
+   * @param {FormData} _
+   * @param {import("../api.js").Submission} submission
+   */
+  const act = async (_, submission) => {
+    if (endedMs && !submission.isRepeat && (await runs.status(run)).ended_ms !== endedMs) {
+      throw new Error(t("error.outdated"));
+    }
+    return runs.operate(app, how, { type, key }, submission);
+  };
   const open = () =>
     ask({
       ...dialogOf(how),
       title: t("run.operationTitle", { operation: t(label), key }),
       body: h("p", {}, t(why)),
-      act: (_, submission) => runs.operate(app, how, { type, key }, submission),
+      act,
     });
   return button(t(label), () => open().then(refresh));
 }
 
 /**
  * @param {import("../api.js").Actor} run
- * @param {{phase: string, can_retry?: boolean}} status
+ * @param {{phase: string, can_retry?: boolean, ended_ms: number?}} status
  * @param {() => void} refresh
  */
-export const operationButtons = (run, { phase, can_retry: canRetry }, refresh) =>
+export const operationButtons = (run, { phase, can_retry: canRetry, ended_ms: endedMs }, refresh) =>
   fitting(["retry", "terminate", "delete"], phase)
     .filter((how) => how !== "retry" || canRetry)
-    .map((how) => operationButton(run, how, refresh));
+    .map((how) => operationButton(run, how, refresh, endedMs));
 
 /**
  * @param {string} type

@@ -75,6 +75,7 @@ export const chinese = {
   "error.noAnswer": "节点无响应。",
   "error.unknown": "无法确定操作是否已生效。",
   "error.raced": "已有他人发布新内容：请重新打开，查看当前内容。",
+  "error.outdated": "打开对话框后此对象已发生变化，因此未发送请求。请关闭对话框，查看当前状态。",
   "error.permission": "缺少权限：{resource} 上的 {action}",
   "error.forbidden": "您没有这项权限，可以请管理员授予。",
   "error.signedOut": "您尚未登录。",

@@ -74,6 +74,7 @@ export const english = {
   "error.noAnswer": "The node did not respond.",
   "error.unknown": "The change may or may not have been applied.",
   "error.raced": "Another user has published a newer version. Open it again to see the current content.",
+  "error.outdated": "This has changed since you opened the dialog, so the request was not sent. Close the dialog to see the current state.",
   "error.permission": "Missing permission: {action} on {resource}",
   "error.forbidden": "You do not have permission to do this. An administrator can grant it.",
   "error.signedOut": "You are not signed in.",
