@@ -279,7 +279,8 @@ function open() {
     timer: 0,
     at,
     region: h("section", { "aria-label": t("content") }),
-    ...PAGES[known](parts, { namespace, query, refresh: () => refresh(page) }),
+    // A button ignores clicks until its action has ended, which must not include the refresh.
+    ...PAGES[known](parts, { namespace, query, refresh: () => void refresh(page) }),
   };
   current = page;
   document.title = `${page.title} – Troupe`;
@@ -416,7 +417,8 @@ function begin() {
 }
 
 window.addEventListener("hashchange", () => {
-  closeDialogs();
+  // The header's buttons outlive the page, and would wait forever for such a dialog.
+  if (closeDialogs()) showUser();
   open();
   main.focus({ preventScroll: true });
 });

@@ -159,7 +159,10 @@ export function discardDialogs() {
   announce("");
 }
 
-/** Closes the previous page's dialogs after navigation, unless their outcome is still to come. */
+/**
+ * Closes the previous page's dialogs after navigation, unless their outcome is still to come. Their
+ * callers do not continue. Returns whether there were any.
+ */
 export function closeDialogs() {
   /** @type {NodeListOf<HTMLDialogElement>} */
   const open = document.querySelectorAll("dialog.of-page:not(:has([aria-busy=true]))");
@@ -167,4 +170,5 @@ export function closeDialogs() {
     dialog.classList.add("over");
     dialog.close();
   }
+  return open.length > 0;
 }

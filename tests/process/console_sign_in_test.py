@@ -171,6 +171,14 @@ class ConsoleSignInTest(ConsoleCase):
         self.assertEqual(browser.text("dialog"), "")
         self.post(f"{ACCOUNTS}/login", username="fay", password="better")
 
+    def test_a_button_of_the_header_works_after_navigation_has_closed_its_dialog(self) -> None:
+        self.sign_in("nacos", "keys")
+        for page in ("users", "nodes"):
+            self.browser.click("header button", label("password.change"))
+            self.browser.wait_text("dialog h2", label("password.change"))
+            self.go(page)
+            self.wait_closed()
+
     def test_a_write_only_user_creates_a_configuration(self) -> None:
         self.add_user("gus", "public:*:* w")
         self.sign_in("gus", "configs")

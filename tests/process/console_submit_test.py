@@ -140,6 +140,15 @@ class SubmitTest(SubmittingCase):
         self.save()
         self.assertAlmostEqual(self.key("raced").get("expires_ms", 0), deadline, delta=10_000)
 
+    def test_a_button_works_again_while_the_page_is_still_refreshing(self) -> None:
+        self.open_dialog("keys", label("key.new"))
+        self.addCleanup(self.browser.open, "about:blank")
+        self.browser.run("window.fetch = () => new Promise(() => {})")
+        self.browser.press("escape")
+        self.wait_closed()
+        self.browser.click("main button", label("key.new"))
+        self.assertEqual(self.dialogs(), 1)
+
     def test_a_keys_draft_has_its_ttl_and_can_be_discarded(self) -> None:
         self.open_dialog("keys", label("key.new"))
         self.fill(key="draft", value="1", ttl="900")
