@@ -470,7 +470,7 @@ class KindFormsTest(SubmittingCase):
         group = "/admin/v1/groups/tenant:notes"
         self.ask("PUT", group)
         self.visit("group/tenant:notes")
-        self.browser.wait_text(".calls", label("call.command"))
+        self.browser.element(".calls:not([hidden])")
         self.browser.type("#call", "only once")
         self.submit(button=".calls [value=command]", result="#answer")
         notes = self.ask("GET", f"{group}/query")

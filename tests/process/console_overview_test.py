@@ -156,8 +156,12 @@ class ConsoleOverviewTest(ActorsCase):
         cluster.transfer("sample", cluster.node(2))  # so that the next transfer sends a command
         cluster.transfer("sample", lost)
         browser.wait_text(".changes", "POST /admin/v1/groups/sample/transfer")
-        wait_until(lambda: re.search(r"to .*node\s3", browser.text("[data-kind=election]")),
-                   "the transfer")
+        wait_until(lambda: any(
+            (node["id"], event["kind"], event["value"]) == (3, "election", "2")
+            and "sample" in event["subjects"]
+            for node in self.node.get_json(ACTIVITY)["nodes"] for event in node["events"]),
+            "the transfer")
+        browser.wait_text("[data-kind=election]", "Node 3 won")
         lost.kill()
         browser.wait_text(".node[data-state=down]", "node 3")
         browser.wait_text(".changes", label("change.disconnect", node=3))
