@@ -5,7 +5,9 @@ import unittest
 from actor_routes_test import request
 from cluster import Cluster
 from levels import wait_for_level
+from minimal_worker import described
 from programs import program
+from scripted_worker import ScriptedWorker
 
 TENANT = "/admin/v1/groups/tenant:acme"
 
@@ -42,6 +44,12 @@ class CommandSessionsTest(unittest.TestCase):
     def test_a_session_is_no_event_for_operators(self) -> None:
         self.assertEqual(request(self.node, "POST", self.open_session(), "note").status, 200)
         self.assertNotIn("/sessions", str(self.node.get_json("/admin/v1/activity")))
+
+    def test_the_removal_of_an_app_named_sessions_is_an_event(self) -> None:
+        ScriptedWorker(self.node, "sessions", "w", described())
+        self.assertEqual(request(self.node, "DELETE", "/admin/v1/apps/sessions").status, 200)
+        self.assertIn("DELETE /admin/v1/apps/sessions",
+                      str(self.node.get_json("/admin/v1/activity")))
 
 
 if __name__ == "__main__":
