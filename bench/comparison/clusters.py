@@ -1,6 +1,7 @@
 """clusters: three nodes of etcd or of Troupe on loopback, started empty and ended by their pids."""
 
 import contextlib
+import itertools
 import json
 import os
 import pathlib
@@ -18,6 +19,8 @@ READY_SECONDS = 30
 STOP_SECONDS = 20
 LOOPBACK = "127.0.0.1"
 PORTS = range(24000, 31000)  # above the predictable ports of peer_clusters
+# In turn, so that two clusters that start together get different ones.
+UNUSED_PORTS = itertools.cycle(random.sample(PORTS, len(PORTS)))
 ETCD_QUOTA_BYTES = 8 << 30  # of history; by default etcd refuses writes beyond 2 GiB
 TICKS_A_SECOND = os.sysconf("SC_CLK_TCK")
 
@@ -28,7 +31,7 @@ def free_ports(count):
     held = []
     while len(held) < count:
         with contextlib.suppress(OSError):
-            held.append(socket.create_server((LOOPBACK, random.choice(PORTS))))
+            held.append(socket.create_server((LOOPBACK, next(UNUSED_PORTS))))
     ports = [one.getsockname()[1] for one in held]
     for one in held:
         one.close()
