@@ -25,10 +25,9 @@ endif()
 add_executable(troupectl troupectl.cpp)
 target_link_libraries(troupectl PRIVATE troupectl_commands)
 
-# troupectl gains nothing from optimization. No part of the server goes below -O1: the linker
-# might choose its slow copy of a template for the whole program.
+# With -O0, setting up the tree of commands takes most of a short command's time.
 foreach(target troupectl_commands troupectl)
-  target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O0>)
+  target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1>)
 endforeach()
 
 add_executable(trouped trouped_main.cpp)
