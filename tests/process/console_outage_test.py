@@ -206,7 +206,9 @@ class FiveNodesTest(OutageCase):
         begin_ms = now_ms()
         paused.pause()
         lost_ms = now_ms()
-        wait_until(lambda: self.count("[data-node='2'][data-state=down]"), "closed connections")
+        wait_until(lambda: self.count("[data-node='2'][data-state=down]"), "a node that is down")
+        wait_until(lambda: self.node.get_json(OVERVIEW)["nodes"][1]["state"] == "down",
+                   "closed connections")
         least_ms = now_ms() - lost_ms
         self.heal()
         for node in (self.node, paused):

@@ -8,7 +8,7 @@ import { loadOverview } from "../overview.js";
 import { card, command, h, long, notice, number, table } from "../page.js";
 import { filtersOf } from "./filters.js";
 import { conditions, countCards, groupLink } from "./group_lists.js";
-import { failoverSteps, leadersGained } from "./map_failover.js";
+import { failoverSteps, leadersGained, nodesDuring } from "./map_failover.js";
 import { NodeMap } from "./map_nodes.js";
 import { catchingUpNotices } from "./node_notes.js";
 
@@ -168,7 +168,7 @@ export function mapPage(_, context) {
       failoverSteps(outage, overview),
       isFiltered && h("p", { class: "dim" }, t("map.matching", shown)),
       catchingUpNotices(nodes),
-      map.draw(nodes, named, gainOf),
+      map.draw(nodesDuring(nodes, outage), named, gainOf),
       graphCards(writeGraphsOfCluster),
       placementHint(overview),
       named && movesTable(named),

@@ -100,6 +100,19 @@ export const failoverSteps = (outage, overview) =>
   );
 
 /**
+ * The overview waits for a node that hangs, so it may be seconds older than the outage, and still
+ * have that node as a working leader.
+ * @param {import("../overview.js").NodeShare[]} nodes
+ * @param {Outage} outage
+ */
+export const nodesDuring = (nodes, outage) =>
+  nodes.map((node) => {
+    const absent = outage.nodes.find(({ id }) => id === node.id);
+    const isOutdated = node.state === "up" && absent?.state === "unreachable";
+    return isOutdated ? { ...node, state: "down", leaders: 0 } : node;
+  });
+
+/**
  * The groups that a node has taken over. None once the nodes are back, because leaders then return.
  * @param {Outage} outage
  * @param {number} node

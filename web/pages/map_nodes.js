@@ -29,7 +29,7 @@ function roleIn(group, { id, state }) {
   if (group.out_of_service?.includes(id)) return "fails";
   if (group.leaving?.includes(id)) return "leaves";
   if (group.arriving?.includes(id)) return "arrives";
-  if (group.leader === id) return "leads";
+  if (group.leader === id && state === "up") return "leads";
   if (!group.voters.includes(id) && !group.learners?.includes(id)) return undefined;
   // Learners are never listed as out of service, because a group is whole without them.
   return state === "up" ? "follows" : "fails";
