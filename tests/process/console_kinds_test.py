@@ -240,9 +240,10 @@ class MapTest(KindCase):
 
 class ManyGroupsTest(KindCase):
     FEW, MANY = 100, 1000
-    # By page, the route that it requests with each refresh.
+    # By page, the route that it requests with each refresh. A route adds to /metrics with its first
+    # response, so the page that reads them is the last.
     PAGES = {"start": OVERVIEW, "map": OVERVIEW, "groups": OVERVIEW, "kind/tenant": OVERVIEW,
-             "nodes": OVERVIEW, "group/tenant:0000": "/admin/v1/activity"}
+             "group/tenant:0000": "/admin/v1/activity", "nodes": OVERVIEW}
     # A replica that is woken stays awake for this long, so the next check finds it.
     QUIESCE_AFTER_MS = "5000"
 
