@@ -33,11 +33,6 @@ constexpr std::chrono::milliseconds turns_time_max{2};
 /// every few of them.
 constexpr std::chrono::milliseconds turn_time_max{5};
 constexpr std::size_t messages_at_once = 10;
-/// An actor that has messages left after a turn of this length lets so many turns pass before it
-/// gets back in line, unless no other is ready. The writes that it has caused pass about ten
-/// actors on their way to the disk and the peers, and would wait for another long turn at each.
-constexpr std::chrono::milliseconds long_turn{2};
-constexpr std::uint64_t yielded_turns = 16;
 /// A woken processor waits this long for others, and then for the end of the current turn.
 constexpr std::chrono::microseconds hand_over_delay{200};
 
@@ -86,7 +81,6 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
     {
       std::lock_guard lock(guard_);
       left.swap(ready_);
-      for (const auto& one : std::exchange(yielded_, {})) left.push_back(one.actor);
     }
     for (auto* actor : left) cleanup_and_release(actor);
     for (auto* actor : processors_.stop()) cleanup_and_release(actor);
@@ -95,9 +89,7 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
     timer_.join();
   }
 
-  void enqueue(caf::resumable* actor) override { add(actor, false); }
-
-  void add(caf::resumable* actor, bool yields) {
+  void enqueue(caf::resumable* actor) override {
     // CAF gives a woken actor to its sender's scheduler. Others must not hold up these threads.
     if (auto& home = home_of(*actor); &home != &system()) return home.scheduler().enqueue(actor);
     if (is_processor(*actor)) {
@@ -109,15 +101,11 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
     bool one_more = false;
     {
       std::lock_guard lock(guard_);
-      if (yields) {
-        yielded_.push_back({actor, turns_begun_ + yielded_turns});
-      } else {
-        ready_.push_back(actor);
-      }
+      ready_.push_back(actor);
       // The thread that runs this comes to the next actor by itself, and soon; for the rest one
       // more is woken.
       const auto taken_soon = serving_ == 0 ? 0 : serving_ - (is_serving() ? 0 : 1);
-      one_more = serving_ < threads_ && ready_.size() + yielded_.size() > taken_soon;
+      one_more = serving_ < threads_ && ready_.size() > taken_soon;
       if (one_more) ++serving_;
     }
     if (!one_more) return;
@@ -146,11 +134,6 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
 
    private:
     io_scheduler& to_;
-  };
-
-  struct yielded_actor {
-    caf::resumable* actor;
-    std::uint64_t until_turn;
   };
 
   [[nodiscard]] bool is_serving() const { return serving_now == this; }
@@ -205,11 +188,9 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
     const auto start = std::chrono::steady_clock::now();
     auto hand_over_at = start + hand_over_delay;
     auto* actor = next();
-    for (auto turn_start = start; actor != nullptr; actor = next()) {
-      const bool has_more = run(*actor);
+    for (; actor != nullptr; actor = next()) {
+      run(*actor);
       const auto now = std::chrono::steady_clock::now();
-      if (has_more) add(actor, now - turn_start >= long_turn);
-      turn_start = now;
       if (now >= hand_over_at) hand_over();
       if (woken_processors.empty()) hand_over_at = now + hand_over_delay;
       if (++turns == turns_max || now >= start + turns_time_max) break;
@@ -228,15 +209,10 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
   /// Null: nothing is left to run, and the caller no longer counts as serving.
   caf::resumable* next() {
     std::lock_guard lock(guard_);
-    while (!yielded_.empty() && (ready_.empty() || yielded_.front().until_turn <= turns_begun_)) {
-      ready_.push_back(yielded_.front().actor);
-      yielded_.pop_front();
-    }
     if (ready_.empty()) {
       --serving_;
       return nullptr;
     }
-    ++turns_begun_;
     auto* first = ready_.front();
     ready_.pop_front();
     return first;
@@ -280,16 +256,20 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
     return false;
   }
 
-  /// True: it has more messages.
-  bool run(caf::resumable& actor) {
+  void run(caf::resumable& actor) {
     const auto then = [&] {
       if (allows_direct_turns(actor)) return take_plain_turn(actor, max_throughput_);
       const held_thread watched([&] { return name_of(actor); });
       return take_turn(actor);
     }();
-    if (then == caf::resumable::resume_later) return true;
-    caf::intrusive_ptr_release(&actor);
-    return false;
+    switch (then) {
+      case caf::resumable::resume_later:
+        return enqueue(&actor);
+      case caf::resumable::done:
+      case caf::resumable::awaiting_message:
+      case caf::resumable::shutdown_execution_unit:
+        return caf::intrusive_ptr_release(&actor);
+    }
   }
 
   static thread_local const io_scheduler* serving_now;
@@ -309,9 +289,7 @@ class io_scheduler final : public caf::scheduler::abstract_coordinator {
 
   std::mutex guard_;
   std::deque<caf::resumable*> ready_;  ///< each holds a reference
-  std::deque<yielded_actor> yielded_;  ///< likewise; see long_turn
-  std::uint64_t turns_begun_ = 0;
-  std::size_t serving_ = 0;  ///< threads that run actors or are about to
+  std::size_t serving_ = 0;            ///< threads that run actors or are about to
 };
 
 thread_local const io_scheduler* io_scheduler::serving_now = nullptr;

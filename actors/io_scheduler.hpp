@@ -6,7 +6,6 @@
 // One queue, first come first served, as CAF's policy 'sharing' has it. A thread that serves actors
 // looks at its sockets after every few of them, so neither starves the other. Who handles a single
 // message for longer than anybody may stands in the log (actors/held_thread.hpp).
-// An actor that has had a long turn lets a few others go first before it gets back in the queue.
 #pragma once
 
 #include <boost/asio/io_context.hpp>

@@ -254,37 +254,6 @@ TEST_CASE("an actor that is slow leaves messages for its next turn, so that othe
   CHECK(before.get_future().get() == 10);
 }
 
-TEST_CASE("after a long turn, a chain of other actors runs first, but not an endless one") {
-  using namespace std::chrono_literals;
-  const int hops = GENERATE(5, 100);
-  std::atomic<int> handled = 0;
-  std::promise<int> at_end_of_chain;
-  io_system s(1);
-  const auto slow = s.system->spawn([&](counting_actor::pointer self) {
-    return counting_actor::behavior_type{[&handled, self](int left) {
-      std::this_thread::sleep_for(1ms);  // a turn is 10 messages
-      ++handled;
-      if (left == 0) self->quit();
-    }};
-  });
-  counting_actor first;
-  for (int i = 0; i < hops; ++i) {
-    first = s.system->spawn([&, next = first](counting_actor::pointer self) {
-      return counting_actor::behavior_type{[&handled, &at_end_of_chain, self, next](int) {
-        next ? send(next, 0) : at_end_of_chain.set_value(handled.load());
-        self->quit();
-      }};
-    });
-  }
-  // The last actor to be spawned starts the chain once all others have started and are idle.
-  s.system->spawn([slow, first] {
-    for (int left = 49; left >= 0; --left) send(slow, left);
-    send(first, 0);
-  });
-  const int seen = at_end_of_chain.get_future().get();
-  CHECK(seen == (hops == 5 ? 10 : 50));
-}
-
 namespace {
 
 struct dawdler_state {
