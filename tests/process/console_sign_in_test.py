@@ -5,7 +5,7 @@ import urllib.parse
 
 import run_requests_test
 from browser import Browser
-from console_case import CONFIGS, PHONE, WIDE, ConsoleCase, label
+from console_case import PHONE, WIDE, ConsoleCase, label
 from scripted_worker import ScriptedWorker
 from sign_out_test import AUTH, wait_for_sign_outs
 from waiting import wait_until
