@@ -22,6 +22,7 @@ std::vector<std::string> read_stored(const state_view& view, const store_record&
       view, stored.shard,
       {.actor = store_address, .after = after, .limit = static_cast<std::uint32_t>(stop - from)});
   std::vector<std::string> found;
+  found.reserve(polled.events.size());
   for (auto& one : polled.events) found.push_back(std::move(one.value));
   return found;
 }

@@ -158,7 +158,10 @@ TEST_CASE("a session has as many commands in flight as its group has granted") {
   REQUIRE(granted->commands_max() == 1024);
   std::vector<std::future<result>> replies(1024);
   for (auto& one : replies) one = granted->propose("#1", {.timeout = patience});
-  for (auto& one : replies) REQUIRE(outcome_of(std::move(one)) == "x");
+  for (auto& one : replies) {
+    const auto outcome = outcome_of(std::move(one));
+    REQUIRE(outcome == "x");
+  }
 
   // It replies to the registration like a group below level 8.
   CHECK(scripted_session({error_code::ok}).opened->commands_max() == 64);

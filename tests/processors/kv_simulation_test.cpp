@@ -124,7 +124,7 @@ TEST_CASE("under random faults, a watch sees each transaction whole, once and in
     for (const auto& change : changes) CHECK(++expiries[change.key] == 1);
   }
   CHECK(next == rounds);
-  CHECK(ttl_changes.size() == 2 * rounds);
+  CHECK(ttl_changes.size() == std::size_t{2} * rounds);
   CHECK(expiries.size() == rounds);
   CHECK(r.sim.await(r.client.list({.prefix = "ttl/"}))->entries.empty());
 }

@@ -517,7 +517,7 @@ std::string kinds_of_rows(const rig& r) {
 }
 
 TEST_CASE("a recorded put reuses a few rows, and only a full page gets a new one") {
-  rig r({.event_bytes_max = 200 * 1'024});  // three events fill a page
+  rig r({.event_bytes_max = 200U << 10U});  // three events fill a page
   const auto start = r.record();
   r.put("a", "1");
   const auto shard_row = r.state->keys().at("m");
@@ -545,7 +545,7 @@ TEST_CASE("a plain put leaves the deadlines that the driver sees, also after a r
 TEST_CASE("no row has a forgotten event, and the later ones stay") {
   const auto before = GENERATE(range(1, 10));
   CAPTURE(before);
-  rig r({.event_bytes_max = 200 * 1'024});
+  rig r({.event_bytes_max = 200U << 10U});
   r.level = codec::group_level::level_7;
   auto kept = r.record();
   std::string later;
@@ -618,7 +618,7 @@ TEST_CASE("the rows of events are stable below level 8 and from it") {
   const auto event_at = [](const std::string& index) {
     return "95010307" + index + "919400c4016191c4013100";
   };
-  rig r({.event_bytes_max = 200 * 1'024});
+  rig r({.event_bytes_max = 200U << 10U});
   r.level = codec::group_level::level_7;
   const auto start = r.record();
   r.put("a", "1");
