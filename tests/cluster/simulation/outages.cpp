@@ -252,9 +252,10 @@ node_set choose_victims(cluster& c, node_fault fault) {
 }
 
 void compare_removal(cluster& c) {
-  if (c.directory_on(*c.members.begin())->mode == placement::placement_mode::paused) {
-    c.propose(placement::set_paused{false});
-  }
+  const auto mode = c.directory_on(*c.members.begin())->mode;
+  // remove_member() drains the node first, which needs placement.
+  if (mode == placement::placement_mode::every_node) return;
+  if (mode == placement::placement_mode::paused) c.propose(placement::set_paused{false});
   const auto removed = c.w.one_of(c.members);
   require(can_stop(c, removed, patience), "can-stop rejects a node without cause");
   c.destroy(removed);
