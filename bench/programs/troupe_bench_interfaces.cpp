@@ -334,7 +334,8 @@ int run_server(int argc, char** argv) {
 
 /// A node with a lower priority can win the first election, and then leads for some seconds.
 void await_leadership(node& own, const std::string& name) {
-  while (true) {
+  constexpr int attempts_max = 600;
+  for (int attempt = 0; attempt < attempts_max; ++attempt) {
     const auto reported = std::make_shared<std::promise<node_status>>();
     auto status = reported->get_future();
     own.status_of(name, [reported](node_status now) { reported->set_value(std::move(now)); });
@@ -342,6 +343,7 @@ void await_leadership(node& own, const std::string& name) {
     own.transfer(name, "1", [](const error& /*why*/) {});
     std::this_thread::sleep_for(std::chrono::milliseconds{50});
   }
+  throw std::runtime_error("node 1 does not become the leader of " + name);
 }
 
 [[noreturn]] void embed(const std::string& directory) {
