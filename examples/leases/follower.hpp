@@ -1,5 +1,6 @@
 // follower: receives each change of a lock_table once and in order. It needs no thread and no
-// timer: one query at a time waits in the cluster, and its completion sends the next.
+// timer: one query at a time waits in the cluster, and its completion sends the next. Get the
+// handle with client.group(client.find_group("locks:acme").get()->exact_name()).
 #pragma once
 
 #include <chrono>

@@ -1,5 +1,11 @@
 // database: a replicated SQLite database. A command is SQL that runs as one transaction, and a
 // query is SQL that only reads. Both return their rows, with '|' between the columns.
+//
+// Foreign keys are enforced. Triggers, views, savepoints, JSON, full-text search, R-trees, date
+// functions on given values and the pragmas that only read work as in SQLite itself, and a
+// migration can set user_version. BEGIN, COMMIT, ATTACH, VACUUM and other settings are rejected,
+// because a command is already one transaction, on a new connection. A command cannot use the
+// time, the node's time zone, random numbers or the highest possible row ID.
 #pragma once
 
 #include <algorithm>
@@ -16,7 +22,8 @@
 // cannot prove that it only deletes, as a trigger may write, so it is rejected if the state grows.
 inline constexpr std::string_view shrink_mark = "/* shrink */";
 
-// Lives for one command or query, so it caches nothing that Troupe may undo or replace.
+// Lives for one command or query, so it caches nothing that Troupe may undo or replace. If you keep
+// one for speed, at least close it after a rejection and in processor::loaded().
 class connection {
  public:
   connection(const troupe::state_view& view, troupe::state_batch* batch) {

@@ -19,7 +19,7 @@ from programs import ROOT, program
 from waiting import wait_until
 
 DOCUMENT = "/actors/v1/{}/openapi.json?int64=string"
-PAGE = ROOT / "docs/how-to/generate-a-client.md"
+PAGE = ROOT / "docs/cookbook/clients.md"
 
 
 def run(folder, *command, **options):
@@ -141,7 +141,7 @@ class ManualExample:
     install = staticmethod(install_typescript)
 
     def check(self, modules):
-        code, = re.findall(r"(?s)```ts\n(.*?)```", PAGE.read_text(encoding="utf-8"))
+        code = re.findall(r"(?s)```ts\n(.*?)```", PAGE.read_text(encoding="utf-8"))[-1]
         with Cluster(1) as cluster:
             node = cluster.nodes[0]
             node.program = program("shop")

@@ -78,7 +78,7 @@ class FrontEndTest(unittest.TestCase):
             self.url + target, {"method": method, "headers": headers, **options})
 
     def test_the_code_of_the_manual_calls_and_watches_as_an_end_user(self):
-        page = (ROOT / "docs/how-to/web-front-end.md").read_text(encoding="utf-8")
+        page = (ROOT / "docs/cookbook/clients.md").read_text(encoding="utf-8")
         code = "".join(re.findall(r"(?s)```js\n(.*?)```", page))
         for old, new in (("https://api.example.com", self.url), ("shop/order/o-1", BOX[11:]),
                          ("/place", "/record"), ('item: "nut", count: 2', 'text: "nut"')):

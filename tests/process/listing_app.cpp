@@ -1,5 +1,5 @@
 // A server with the app `desk`, whose actors have indexes, a start message, a schedule and a log.
-// With LISTING_MANUAL, it has the app of docs/how-to/find-and-expire-actors.md instead.
+// With LISTING_MANUAL, it has the app of docs/cookbook/find-and-expire.md instead.
 #include <chrono>
 #include <cstdint>
 #include <cstdlib>
