@@ -9,7 +9,11 @@
 // Newcomers use the free slots and a few spare ones, so a full port still learns who is asking.
 // When there are too many, the oldest of the largest crowd is closed.
 //
-//   bound   slots_max + spare connections; the port then pauses, and the kernel queues new ones
+//   bound   slots_max + spare connections; the port then pauses, and the kernel queues new ones.
+//           The peer port has 64 spare slots. The HTTP and gRPC ports have 1/16 of their limit,
+//           from 64 to 1,024, but at most 1/32 of their open files. Half of them are for
+//           connections that are closing, so at most that many with a write in flight are
+//           replaced at a time
 #pragma once
 
 #include <atomic>

@@ -3,7 +3,8 @@
 //
 // Thread-safe. At the limit the address that has the most handshakes loses its oldest. If that is
 // the new one's address, a stalled handshake is evicted. If none is stalled the new one is
-// rejected, so that those in progress can finish during a burst.
+// rejected, so that those in progress can finish during a burst. A handshake counts as stalled
+// after 2 s, and on the peer port at once.
 #pragma once
 
 #include <sys/socket.h>

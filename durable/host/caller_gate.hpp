@@ -3,6 +3,11 @@
 //
 // Requests without a caller pass untouched: without authentication there is only one.
 //
+// A C++ shard runs one handler at a time, so slow calls delay others long before a limit is
+// reached. It therefore gets only a call_window of one end user's calls and queries. A queued call
+// whose timeout has passed at its turn gets `overloaded`. Accounts have no window, because their
+// batches need many calls in one commit.
+//
 //   bound   one entry for each request in progress; queued_max calls wait for their turn
 #pragma once
 

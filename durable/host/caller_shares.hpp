@@ -6,6 +6,14 @@
 // a *ceiling* just below the largest share follows. The largest caller then cannot take back the
 // places that become free, and the retry finds one. A lone caller never meets a ceiling.
 //
+// For example, if Ann holds all pending calls, Bo gets `overloaded` until one of Ann's has ended,
+// and Bo's retry then finds that place. The ceiling is below the largest share by half the
+// difference between the two callers, and further rejections lower it until they are equal.
+//
+// Waits and connections need no ceiling, because the largest holder can lose one at once. A call
+// cannot be cancelled. The rule does not cover pauses, idempotency keys, lanes, or the waiting work
+// of one actor or channel, because fewer pending calls would not help there.
+//
 //   bound   one entry for each caller that holds something
 #pragma once
 

@@ -10,7 +10,8 @@
 //   bound    Receivers whose last attempt has failed have a lane of their own, and get one message
 //            at a time. Each lane limits the attempts that began within the last `slow_ms`. An
 //            older one no longer counts, so receivers that are down cannot hold the others' places.
-//            channel_request::timeout then bounds all that is in flight.
+//            channel_request::timeout then bounds all that is in flight. A receiver has one batch,
+//            of up to 1,024 messages or 1 MiB.
 #pragma once
 
 #include <array>

@@ -2,9 +2,21 @@
 // clocks and actors; log_compaction.hpp gathers its inputs.
 //
 // A log that exceeds its limits is compacted, except for the entries that another member is
-// missing. These are kept while they are cheaper to send than a snapshot. The recipient of a
-// snapshot has no such bound: without the entries that follow it, the next snapshot would be just
-// as late. The node's limit and a full disk override both.
+// missing. These are kept while they are cheaper to send than a snapshot. So a node that misses 70
+// MB of writes to a state of 1 GB receives those 70 MB, and one that is lost does not keep the logs
+// long. The recipient of a snapshot has no such bound: without the entries that follow it, the next
+// snapshot would be just as late. A change of leader during that time can cost another snapshot.
+// The node's limit and a full disk override both.
+//
+// Bounds:
+// - A group's log: --log-entries-max, where each command of a bundle counts, and --log-mib-max. It
+//   is compacted to `entries_kept`, or to half the size if that is less.
+// - What is kept for a member: the state's size or --log-mib-max, whichever is more, plus
+//   --log-mib-max. Beyond it the member gets a snapshot.
+// - A node's logs: --node-log-mib-max. Beyond it, each log above half of that limit, divided among
+//   the replicas, is compacted. Logs that are kept for members may take the other half, and members
+//   that are receiving data come before absent ones.
+// - On a disk that is almost full, only `streamed_bytes_max` are kept.
 #pragma once
 
 #include <cstdint>

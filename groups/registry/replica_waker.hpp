@@ -8,7 +8,7 @@
 //
 //   sends    due      to group actors
 //   blocks   no
-//   limit    one position in the queue for each group
+//   limit    one position in the queue for each group; 512 places
 #pragma once
 
 #include <cstddef>

@@ -4,8 +4,9 @@
 //
 //   bound    a request holds one place: among its group's, once the replica has been offered it,
 //            and before that among the node's. Each has node_facts.requests_max places of
-//            request_bytes_max in total, and groups share the node's (request_places.hpp). A query
-//            that may wait has its place in the wait_table instead
+//            request_bytes_max in total, and groups share the node's (request_places.hpp), which
+//            has a reserve of a quarter. Beyond them it gets `overloaded`. A query that may wait
+//            has its place in the wait_table instead
 #pragma once
 
 #include <atomic>

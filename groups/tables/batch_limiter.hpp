@@ -3,7 +3,11 @@
 // only pays while CPU time is short, so the limit rises whenever the node has some to spare, as it
 // does with a slow disk or network. Thread-safe, and independent of Raft and of actors.
 //
-//   bound    one ticket per replica
+// Every 10 ms, the places in use are cut by a quarter if the I/O thread was busy for 75% of the
+// time. Otherwise their number doubles, or becomes unlimited if some are free. A simulated node has
+// two places and always counts as busy.
+//
+//   bound    one ticket per replica; at least 32 places per I/O thread
 #pragma once
 
 #include <chrono>

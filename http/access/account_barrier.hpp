@@ -1,6 +1,9 @@
 // account_barrier: finds out whether this node's accounts are current. A node that is joining, is
 // catching up or is cut off does not know that an account, a token or a permission is missing.
 // Independent of requests and of what the accounts are.
+//
+//   bound   4,096 denials wait for current accounts, and further ones get 503. A permitted request
+//           does not wait
 #pragma once
 
 #include <functional>

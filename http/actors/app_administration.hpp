@@ -1,5 +1,8 @@
 // app_administration: the routes that inspect actors and operate apps. Independent of permissions:
 // all of them are for administrators.
+//
+//   bound   8 MiB of JSON values in a page of pending work or dead letters; the remaining values
+//           are `null`
 #pragma once
 
 #include "http/actors/actor_path.hpp"

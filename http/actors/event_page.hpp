@@ -1,5 +1,7 @@
 // event_page: the events of a poll's reply as JSON, and as the body of a long poll or a part of a
 // stream. Independent of when they are sent.
+//
+//   bound   8 MiB of JSON values in a page, which then ends early
 #pragma once
 
 #include <cstddef>

@@ -2,7 +2,8 @@
 // backup/rules/job_stream.hpp meanwhile. Independent of the job.
 //
 // The job runs on a thread of its own. Bound: 1 MiB of messages wait while as many are written;
-// beyond it the job blocks, until the connection's write timeout ends it.
+// beyond it the job blocks, until the connection's write timeout ends it. A node runs 4 backups
+// and 1 rescue, and as many wait. A further one gets `overloaded`.
 #pragma once
 
 #include <functional>

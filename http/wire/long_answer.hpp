@@ -1,5 +1,8 @@
 // long_answer: builds a response that grows with the data on a worker thread, so that it does not
 // block a socket thread. Independent of the content.
+//
+//   bound   a server builds 2 responses at once, and 62 wait. Tenants take turns. Beyond that the
+//           tenant that has the most gets `overloaded`, and beyond 128 every tenant
 #pragma once
 
 #include <cstddef>

@@ -2,7 +2,8 @@
 // A tenant does not wait behind another that holds more turns, but gets an extra one, up to twice
 // the usual number. Independent of the work. Thread-safe and non-blocking.
 //
-//   bound   none of its own: each waiter is a watch, and holds no data while it waits
+//   bound   none of its own: each waiter is a watch, and holds no data while it waits. A server
+//           sends a large page of events to 8 watches at once
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,8 @@
 // worker_tables: reads the tables of a worker's actors, as they were when a turn was read. The rows
 // are those of C++ actors. Independent of who asks, and of JSON.
+//
+//   bound   a list of changed rows has at most 999, and 256 KiB. Beyond it none is listed, and the
+//           worker drops its cached rows of that table
 #pragma once
 
 #include <cstdint>

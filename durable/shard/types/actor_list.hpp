@@ -1,5 +1,7 @@
 // actor_list: reads one page of a shard's actors, by key prefix and indexed fields. Independent of
 // other shards; merge_pages() combines their pages.
+//
+//   bound   a page ends after it has read about 16,384 index rows
 #pragma once
 
 #include "durable/encoding/schema.hpp"
