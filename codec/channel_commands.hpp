@@ -1,7 +1,29 @@
 // channel_commands: the commands and queries with which nodes run the channels between groups, and
 // their replies. A client can send none of them. Each command is idempotent, and safe if a deposed
-// leader's copy arrives late. Independent of how they are applied (actors/channels/) and of who
-// sends them. docs/specification/channels.md has the bytes and the rules.
+// leader's copy arrives late. Independent of how they are applied
+// (actors/channels/channel_rules.hpp) and of who sends them.
+//
+// From feature level 8. Each is a run of msgpack values without an enclosing array; [x?] is an
+// array of no or one element, and channel_rows.hpp has `content` and the rows.
+// tests/codec/channel_codec_test.cpp pins the bytes.
+//
+//   see         = 0, position
+//   message     = 1, sender, tenant, proof, sequence, previous, is_head, is_closing, count, bytes,
+//                 content
+//   acknowledge = 2, [[receiver, tenant, received]…]
+//   bind        = 3, receiver, [expected?], tenant, removal_before, proof
+//   give_back   = 4, receiver, [expected?], sequence
+//   forget      = 5, [[name, tenant]…]
+//   thaw        = 6, restore
+//   close       = 7
+//   reply       = outcome, received, fence, why (bin), [[cc, cs]?]
+//
+// Queries run on the query threads, and never reach the processor:
+//
+//   rows        = 0, from (bin), only_queued
+//   its reply   = cc, cs, [[outgoing row]…], [[incoming row]…], next (bin)
+//   batches     = 1, [[receiver, after]…], messages_max
+//   its reply   = cc, cs, n, then n times: outgoing row, m, then m messages
 #pragma once
 
 #include <cstddef>
@@ -80,7 +102,8 @@ struct channel_peer {
 };
 
 /// Deletes the incoming rows, and the empty outgoing rows, of tenants that were removed. It ends a
-/// sweep, so the list may be empty.
+/// sweep, so the list may be empty. Deleting an incoming row sets the group's fence, or a late copy
+/// of that tenant's first message would look new.
 struct forget_peers {
   std::vector<channel_peer> peers{};
   friend bool operator==(const forget_peers&, const forget_peers&) = default;

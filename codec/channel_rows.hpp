@@ -1,5 +1,26 @@
 // channel_rows: what a group stores about its channels, among its own records. Independent of the
-// rules that change them. docs/specification/channels.md has the bytes and the reasons.
+// rules that change them (actors/channels/channel_rules.hpp).
+//
+// From feature level 8. A value is a run of msgpack values without an enclosing array, and [x?] is
+// an array of no or one element. tests/codec/channel_codec_test.cpp pins the bytes.
+//
+//   cc                         removals_seen, fence, is_frozen, is_closing, restore
+//   cs                         rows, rows_after_sweep, count, bytes, gaps, dropped_returns
+//   cro receiver               receiver, sent, acknowledged, base, [bound?], proof, count, bytes
+//   cri sender 00 tenant(4)    sender, tenant, received, gaps
+//   > receiver 00 previous(8)  sequence, previous, as_of, returns_to, content
+//
+//   content = 0                                          nothing
+//           | 1, payload (bin)                           a command
+//           | 2, payload (bin), code, reason, why (bin)  a return
+//
+// Rows name a peer by name and tenant, so a backup needs no rewriting. A message's key has the
+// number of the one before it, which for the head of the queue is `acknowledged`. So a queue is
+// read by lookups, and no replica must keep its recent writes sorted. A message's sequence is the
+// last one plus 1, but at least 4,096 times the index of the command that sends it.
+//
+// A message counts in the replica's digest as a write of its payload. Its key is hashed from the
+// receiver and the message's number within the command, from 0.
 #pragma once
 
 #include <cstddef>

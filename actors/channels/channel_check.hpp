@@ -1,6 +1,10 @@
 // channel_check: whether the saved states of several groups agree about the messages between them.
-// Pure. Independent of how states are pinned and
-// saved.
+// Pure. Independent of how states are pinned and saved.
+//
+// They agree about a channel if `received` is at most `sent`, and `acknowledged` is at most
+// `received`. The second condition counts only if the row is bound to the saved receiver, and
+// `acknowledged` is above `base`. After a rollback, an acknowledgement repairs the first, and a
+// message without content the second.
 #pragma once
 
 #include <cstdint>

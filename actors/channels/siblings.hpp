@@ -1,6 +1,25 @@
-// siblings: the names and bytes of the channels between the hashed shards of one app
-// (docs/specification/channels.md#siblings). Independent of what a shard's messages mean, and of
-// the rules in channel_rules.hpp.
+// siblings: the names and bytes of the channels between the hashed shards of one app, which no
+// other group can reach. Independent of what a shard's messages mean.
+//
+// These rules differ from those of channel_rules.hpp:
+// - A shard from before a resharding has another count in its name. New shards also start with the
+//   resharding's number as their `fence`.
+// - One channel_message carries a *run* of up to 256 messages or 1 MiB. It has the `previous` of
+//   the first, and the `sequence` of the last. The processor gets those above `received`.
+// - A run has its stamp as its time, and does not advance the group's. The leader of a stopped
+//   shard appends none.
+// - Nothing is returned. After any rejection, the reply is `later`.
+// - The queue has no limit, because the shard has its own. An acknowledgement therefore first gives
+//   the shard a receipt.
+// - The app holds its shards for a backup, and reports their queues and gaps. The group's status
+//   shows only the number of its channels, and a freeze.
+//
+// A payload starts with its sequence, in 8 bytes. A channel_message has the payloads of its run,
+// each as a msgpack `bin`. The processor gets these commands, as runs of msgpack values:
+//
+//   run      = 2, has_gap, has_longer_queue, n, then n messages
+//   receipts = 3, then for each receiver: index, received, n, n messages, next message
+//   message  = sequence, bytes (bin)
 #pragma once
 
 #include <cstdint>

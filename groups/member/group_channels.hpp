@@ -1,6 +1,14 @@
 // group_channels: a replica's part in the messages between groups. On the leader it checks channel
 // commands before the log, and runs the sender once the group has something to send. It sets no
 // timer of its own, so an idle group stays quiescent. Independent of how the commands are applied.
+//
+// A message passes the receiver's pace, quota and disk check like any write. It passes like an
+// expiry if it is a return, has no content, or comes from a closing group. Otherwise a full tenant
+// would get no refund, and could prevent the removal of another. The other commands pass too,
+// because a full group must be able to empty its queues.
+//
+// A fixed group's ID is the hash of its name, so one that is removed and added again is the same
+// tenant. Its log begins with a leap, so that receivers do not take its numbers for old ones.
 #pragma once
 
 #include <cstdint>
