@@ -30,10 +30,13 @@
 //              deletes an actor that has been idle for so long
 //   TROUPE_SHARD_SEPARATOR("/")
 //              keeps the actors `o1` and `o1/3` in one shard, whichever of such types they have
+//   TROUPE_RETRY_EXCEPTIONS()
+//              also retries a request whose handler throws, like a message, response or timer
 //
 // A handler returns void, a T or an outcome<T>, where T is any type that a field may have. A const
 // handler with a const context is a query; any other is a command. A rejection or an exception
-// discards everything that the handler did.
+// discards everything that the handler did. A handler that would never run gets a warning; with
+// -Werror, add -Wno-error=deprecated-declarations to keep it one.
 //
 // Commands run on every replica, so they must be deterministic: take time and random numbers from
 // the context, use an effect for any input or output, and avoid exp, sin, pow and their like, whose

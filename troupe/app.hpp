@@ -43,7 +43,8 @@ struct app_options {
   /// all nodes can run becomes active; handlers read it from context::version().
   std::uint32_t version = 1;
   std::uint32_t oldest_version = 1;
-  /// How long the response to a call with an idempotency key is kept.
+  /// How long the response to a call with an idempotency key is kept. Changing this field or the
+  /// next needs a new version.
   std::chrono::milliseconds idempotency_key_ttl = std::chrono::hours{24};
   /// How long a finished run of a workflow is kept: 1 s to 3,650 days.
   std::chrono::milliseconds workflow_retention = std::chrono::days{7};
@@ -132,6 +133,18 @@ class app {
   /// TROUPE_SHARD_SEPARATOR, and the part of a key before it names the tenant: `acme/orders` is in
   /// the group `APP:acme`. Create and remove that group like any of a kind; a call never creates
   /// it.
+  ///
+  /// A tenant's name has 1 to 128 letters, digits, '.', '_' or '-'. So that it is clear where the
+  /// name ends, the separator may not start with one of these, or with '*' or '@'.
+  ///
+  /// A request to a tenant that does not exist is not handled, and gets unknown_group; one with a
+  /// key that can name no tenant gets invalid_argument. In a workflow, such a call throws
+  /// step_failed, and a child that cannot start makes its parent stuck.
+  ///
+  /// When a tenant is removed, its unfinished runs make their parents in other tenants stuck, and
+  /// the runs that await their results. They also terminate their children in other tenants, unless
+  /// those are detached. The children of its finished runs go on. A completed child keeps its
+  /// result, and can then expire.
   app& shard_per_tenant() {
     has_tenants_ = true;
     return *this;
@@ -141,6 +154,9 @@ class app {
   /// the leader, from several threads at once, and may block. It returns void, a T or an
   /// outcome<T>. After an exception it is retried; after a rejection or a permanent_error it is
   /// not. Each effect type has its own threads, so a slow one delays no other.
+  ///
+  /// It is also retried if it returns a client's retriable error or outcome_unknown. A restore may
+  /// repeat even an effect with effect_options::at_most_once.
   template <class Request, class Handler>
   app& effect(Handler handler, const effect_options& options = {}) {
     if constexpr (!durable::has_fields<Request>) {

@@ -70,8 +70,15 @@ struct processor_protocol {
 /// (a newer replica owns the data) and `lacking` (memory or file descriptors are short). Those two
 /// stop only this actor, and after `lacking` a new one is spawned.
 ///
-/// The actors that it spawns, and theirs, run on the threads for processors and are killed when it
-/// exits. CAF does not report caf::detached actors, so link those, and what they spawn, yourself.
+/// The actors that it spawns, and theirs, run on the threads for processors. When it exits, each
+/// handles the messages already in its mailbox and is then killed. Troupe learns of a child when
+/// CAF first schedules it, which leaves these cases to you:
+///   - Link a detached or blocking actor, and what it spawns: spawn<caf::detached + caf::linked>.
+///   - Send the first message of a child with caf::lazy_init from its parent.
+///   - Link an actor that the maker spawns beside the processor, or end it before node::stop().
+///   - From another actor system, wake a child, or a processor that add_actor() has not spawned,
+///     with caf::anon_send. CAF would otherwise run it on the sender's scheduler, where Troupe does
+///     not learn of the actors that it spawns.
 using groups::processor_maker;
 
 /// Like node::add(), with the same waiting and errors, for a group whose processor is an actor.
@@ -305,7 +312,20 @@ using group_actor_handle =
 /// Requests take effect in the order in which the handle receives them, also during a failover.
 /// Commands go through a session that the handle opens and renews. A query sees the commands before
 /// it, and none after it unless it has query_options::after. The timeout of a request that waits
-/// for its turn restarts whenever the group completes a command.
+/// for its turn restarts whenever the group completes a command. So a long burst succeeds, while
+/// all that waits for an unavailable group fails within its timeout. A waiting request fails only
+/// when its turn comes, so an earlier one with a longer timeout delays that.
+///
+/// The handle borrows the session from its node or client only while it has commands in flight, so
+/// it is cheap to keep or to spawn for one request. It starts with 64 commands in flight. While the
+/// group completes them within 50 ms, that doubles with each round trip, up to 4 MiB of commands or
+/// of replies, or session::commands_max().
+///
+/// A command goes without a session if the group takes none or has no room for another, or if it
+/// is within 41 bytes of the size limit. After outcome_unknown, only such a command may take effect
+/// after later ones. If a kind's group is restored or created again, the waiting commands may fail
+/// with session_expired, so that they cannot reach another tenant. They were not applied, and the
+/// handle stays usable.
 group_actor_handle spawn_group_actor_handle(caf::actor_system& system, group to);
 
 /// The same, but it uses only `through`, and its commands fail with session_expired once that has

@@ -28,7 +28,8 @@ struct client_options {
   tls_ptr tls{};
 };
 
-/// Thread-safe. Only the destructor blocks. Its base creates, removes and lists groups.
+/// Thread-safe. Only the destructor blocks. Its base creates, removes and lists groups. It follows
+/// a group that moves, so it must be able to reach every node's peer address.
 class client : public group_catalog {
  public:
   /// Returns at once and connects in the background; requests wait for a connection until their

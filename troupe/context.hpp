@@ -97,11 +97,15 @@ class context {
   /// The same sequence on all replicas. It is predictable: do not use it for secrets.
   std::uint64_t random() { return backend_.random(); }
   /// Prints a line in the leader's log, even if the handler then fails. It is never printed twice,
-  /// but a failover may lose it. At most 100 lines of 1,024 bytes.
+  /// but a failover may lose it. At most 100 lines of 1,024 bytes. A query has no log(): it runs
+  /// only once, so it prints directly.
   void log(std::string_view text) { backend_.log(text); }
 
   /// Sends a message to an actor of this app. It is handled exactly once, and in order for each
   /// sender and receiver. If the receiver rejects it, it becomes a dead letter.
+  ///
+  /// It does not yield: one commit runs up to 256 handlers in a row. To let other calls run between
+  /// the parts of a long job, use send_after().
   template <class Actor, class Message>
   void send(std::string_view key, const Message& message) {
     check_receiver<Actor, Message>();

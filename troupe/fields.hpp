@@ -4,7 +4,8 @@
 // A field is a bool, an integer, a float, a double, an enum, a std::string, raft::bytes, a
 // duration, a troupe::time_point, a struct with TROUPE_FIELDS, or a std::optional, std::vector,
 // std::array, std::set, std::variant or std::map of these. A map's keys are strings, integers or
-// enums. The struct must be default-constructible and assignable.
+// enums. A variant's alternatives need different names, which structs have; in JSON it is an object
+// such as {"card":{"number":"42"}}. The struct must be default-constructible and assignable.
 //
 // A field that equals its default is not stored. A default must therefore be a constant, and can
 // never change. The order of the fields does not matter.
@@ -57,6 +58,9 @@
 
 /// Gives an enum names in JSON and OpenAPI, and lets clients send only these values. It is still
 /// stored as an integer. Put it right after the enum; inside a struct, write `friend` before it.
+///
+/// A new version may add names, as it may add alternatives to a variant, but neither can be removed
+/// or renamed. Naming an existing enum changes its JSON responses; requests may still use numbers.
 ///
 ///     enum class phase { pending, reserved };
 ///     TROUPE_ENUM(phase, pending, reserved)

@@ -41,7 +41,9 @@ std::basic_ostream<char, Traits>& operator<<(std::basic_ostream<char, Traits>& o
   return out << '"' << shown.data.view() << '"';
 }
 
-/// Test it like a pointer, then read `r->data.view()` or `r.error()`.
+/// Test it like a pointer, then read `r->data.view()` or `r.error()`. Reading the value of an error
+/// throws a std::bad_variant_access that names the error. Results, errors, codes and terms can be
+/// written to a stream, so a test framework shows them.
 using result = raft::expected<response, error>;
 
 /// Called exactly once, from any thread. It must not block. An exception is logged and ignored.
@@ -75,7 +77,17 @@ struct query_options {
   troupe::consistency consistency = troupe::consistency::linearizable;
   /// If set, the query waits until the state has applied a later index than this, and its response
   /// has the index that it read. Pass that to the next query to wait for a change; start with 0.
-  /// If the timeout passes first, the error is read_timed_out.
+  /// To read your own write from a follower, send a local query with the write's index minus 1.
+  ///
+  /// A wait keeps no group awake, and the bookkeeping of messages between groups does not end it.
+  /// It never goes on in a later group of the same name; to keep an index from one query to the
+  /// next, use group_identity::exact_name(). Apps and the key-value store reject it, because they
+  /// have watches. Errors:
+  ///   read_timed_out   the timeout has passed; with the reason `unchanged` if the state has not
+  ///                    passed the index
+  ///   unknown_group    the group was removed
+  ///   no_leader        the node has found no leader for four election timeouts, even for a local
+  ///                    query; a client then asks another node
   std::optional<raft::log_index> after{};
 };
 

@@ -46,7 +46,7 @@ struct group_identity {
 /// What a kind_definition's factory gets.
 struct group_context : group_identity {
   /// The group itself, under its exact name. Its processor may keep this handle, and propose from a
-  /// hook or a thread of its own.
+  /// hook or a thread of its own. It keeps no node alive.
   troupe::group group;
 };
 
@@ -65,7 +65,8 @@ struct kind_definition {
   /// Optional. This node has erased its replica of the group, after a removal or a move, so delete
   /// any files that the processor has made. Called on the factory's thread, after the processor's
   /// last call unless that hangs for 10 s. A crash makes the next start repeat it, if that adds the
-  /// kind before node::finish_adding(). An exception is logged and ignored.
+  /// kind before node::finish_adding(). An exception is logged and ignored. A destructor cannot do
+  /// this job, because it cannot tell a removal or move from a shutdown.
   std::function<void(const group_identity& group)> erased{};
   /// Internal: actor_kind() sets it in place of `make`.
   std::function<void(const group_context& group, const std::shared_ptr<groups::query_pool>& pool,
@@ -96,7 +97,8 @@ struct group_page {
 ///
 /// No function blocks, and any thread may call them. `done` is called once, from any thread, and
 /// must not block. See troupe::group for where a future may be waited for. A change continues
-/// through elections until it is done or its timeout has passed. These errors are common to all:
+/// through elections until it is done or its timeout has passed. One node carries out the changes
+/// of one name in the order of its calls. These errors are common to all:
 ///   invalid_argument   the name is malformed
 ///   refused            no node has added the kind
 ///   overloaded         16,384 changes are in progress on the node

@@ -28,6 +28,9 @@ namespace kv = processors::kv;
 /// Cheap to copy and thread-safe. A request is retried until it has a result or its timeout passes,
 /// and a write takes effect at most once. After outcome_unknown it may have taken effect; see
 /// call_options::idempotency_key. After any other error it has not.
+///
+/// Every server has the store; on a plain node, add processors::key_value. A class that is derived
+/// from that one serves only the plain requests of builtin.hpp, so use it on all nodes or on none.
 class kv_client {
  public:
   template <class T>

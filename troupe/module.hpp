@@ -100,7 +100,7 @@ enum class route_access : std::uint8_t { administrators, signed_in_users, everyo
 /// block: call groups with a completion callback. An exception results in status 500.
 class module_context {
  public:
-  /// Valid until run() returns.
+  /// Valid until run() returns. Include node.hpp to use it, as for node().create_new_group().
   [[nodiscard]] troupe::node& node() const;
   /// A handle for proposals and queries, usable until run() returns. The group may be added later.
   [[nodiscard]] troupe::group group(const std::string& name) const;

@@ -42,7 +42,8 @@ struct node_options {
 
   raft::node_id id;                ///< this node: a key of `members`, not 0
   std::string cluster = "troupe";  ///< the cluster name; nodes with another name are rejected
-  /// The peer address (host:port) of every node, including this one.
+  /// The peer address (host:port) of every node, including this one. Port 0 picks a free port, and
+  /// suits only a single node.
   std::map<raft::node_id, std::string> members;
   /// Join an existing cluster: groups start without voters and wait for this node to be added.
   bool join = false;
@@ -96,7 +97,7 @@ struct node_options {
   tls_ptr tls{};
   /// Reject a data directory that was restored from an old copy, unless other nodes can bring it up
   /// to date or it has the file `accept-copy`. If false, such a directory is treated as moved,
-  /// which can lose acknowledged writes.
+  /// which can lose acknowledged writes. A single node fails in open() until it has that file.
   bool refuses_old_copies = true;
   /// Distinguishes programs that must not share a cluster although they use the same group names.
   /// It is recorded in the data directory, and nodes with another variant are rejected. Clients do
@@ -117,6 +118,7 @@ struct node_options {
   bool insecure_listen = false;
   /// Nodes prove to each other that they have this secret, and reject a peer that cannot. Use the
   /// same long, random value on every node; empty: peers are authenticated only by `tls`.
+  /// It needs `check_client`, or else `turned_off.auth_clients`.
   std::string identity_secret{};
   /// A second secret that this node proves and accepts, while `identity_secret` is being replaced.
   std::string previous_identity_secret{};
@@ -224,6 +226,11 @@ class node : public cluster_view, public group_catalog {
   /// shards and the groups of kinds. Nothing was changed after unknown_group, unknown_peer,
   /// invalid_argument, refused, change_pending, not_leader, no_leader or overloaded, and no vote
   /// after not_caught_up. After outcome_unknown the cluster may go on with the change.
+  ///
+  /// To add node 4, send {change_kind::add_learner, raft::node_id(4), "host:port"}, and add_voter
+  /// once it has caught up. With an address, add_voter completes while the node is still a learner,
+  /// and the leader promotes it later. A change that is not yet made in all those groups only pins
+  /// the node's role in this one. A removed node may be stopped once `done` has been called.
   void change_members(const std::string& group, membership_request wanted,
                       std::function<void(error)> done) override;
   /// Flushes this replica's state to disk and compacts its log. Errors: unknown_group, no_leader
@@ -240,6 +247,9 @@ class node : public cluster_view, public group_catalog {
   /// first for each whose state is known. A process that ends is noticed at once, and a silent
   /// one after 4 s. An outage of a few milliseconds may go unreported. The calls come one at a
   /// time on an I/O thread, so they must not block, and end with stop().
+  ///
+  /// Use it rather than the followers' progress, because idle groups exchange no messages. A node
+  /// that is only starting or restarting is unreachable too, so do not remove nodes from here.
   void watch_nodes(std::function<void(raft::node_id id, bool is_reachable)> changed);
 
   // The nodes of the cluster. Call these on any node. Each continues through elections and moves
@@ -256,7 +266,9 @@ class node : public cluster_view, public group_catalog {
   std::future<error> enable_placement(const placement_options& options = {},
                                       std::chrono::milliseconds timeout = change_timeout);
   /// Makes the node at `address` (host:port) a member. Open it with `join`, before or afterwards.
-  /// Without placement, it gets every group, and votes once it has caught up.
+  /// Without placement, it gets every group, and votes once it has caught up. The call completes
+  /// before that, so stop no other node until status() lists the new one as a voter. Ask another
+  /// node, because one that catches up may still show the members from before its removal.
   void add_node(raft::node_id id, const std::string& address, std::chrono::milliseconds timeout,
                 std::function<void(error)> done);
   std::future<error> add_node(raft::node_id id, const std::string& address,
@@ -268,7 +280,7 @@ class node : public cluster_view, public group_catalog {
   std::future<error> remove_node(raft::node_id id,
                                  std::chrono::milliseconds timeout = change_timeout);
   /// Removes a node that has lost its data, and adds it again. An empty `address` means its last
-  /// one. Does nothing if the node runs with its data.
+  /// one. Does nothing if the node runs with its data. See also node_options::abandoned.
   void replace_node(raft::node_id id, const std::string& address, std::chrono::milliseconds timeout,
                     std::function<void(error)> done);
   std::future<error> replace_node(raft::node_id id, const std::string& address = {},

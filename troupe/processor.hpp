@@ -135,7 +135,8 @@ using persistence::state_view;
 using feature_level = codec::group_level;
 using time_point = std::chrono::sys_time<std::chrono::milliseconds>;
 
-/// A committed command. It is identical on every node.
+/// A committed command. It is identical on every node. `data` shares a buffer with other commands,
+/// and keeps all of it in memory, so copy what you keep after apply(): std::string(data.view()).
 struct command {
   raft::log_index index;      ///< position in the group's log; rises, but not always by one
   raft::term term;            ///< the term in which the leader appended it
@@ -215,7 +216,8 @@ class processor {
 
   /// Applies one committed command. Runs on every node in log order, and again when a node replays
   /// its log after a crash. It must be deterministic: the proposer puts any ID or random number
-  /// into the command, and also the time, unless the processor is `timed`.
+  /// into the command, and also the time, unless the processor is `timed`. A proposal from here is
+  /// logged as a warning, because every replica repeats it.
   ///
   /// An exception counts as reply::refused(), except for std::bad_alloc and a std::system_error for
   /// lack of memory or file descriptors. After those, the node retries the command until it
@@ -242,7 +244,8 @@ class processor {
   /// Decide from the bytes alone. It runs before the command is in the log, on any node's I/O
   /// threads, so the node stalls if it sleeps or hangs. It may overlap all other calls, also for a
   /// processor in an actor. An exception counts as false. If a group grows by such commands, a
-  /// filling disk stops them too.
+  /// filling disk stops them too. The leader's disk likewise stops an expire() that goes on adding
+  /// data; the deadlines then wait until the group has shrunk or space is free.
   [[nodiscard]] virtual bool frees_space(std::string_view command) const {
     static_cast<void>(command);
     return false;
@@ -250,6 +253,9 @@ class processor {
 
   /// Return true if apply() or query() may block, for example on another service. The processor
   /// then gets its own thread. Otherwise, blocking delays other processors by a few milliseconds.
+  ///
+  /// Each group of a kind gets a thread. Near the process's limit on threads, a replica logs that
+  /// and waits for one. A processor in an actor (caf.hpp) takes a thread only for each turn.
   [[nodiscard]] virtual bool may_block() const { return false; }
 
   /// Return true to let followers learn of a commit with the next entries, or after 20% of a
@@ -260,7 +266,8 @@ class processor {
   /// Return true to let a follower that gets no queries apply its commands in larger batches, up to
   /// 500 ms late. That saves CPU time on a node with many busy groups. Any query, and becoming the
   /// leader, makes it apply them first. Keep the default if code on a follower depends on
-  /// committed(), or reads what this object keeps in memory.
+  /// committed(), or reads what this object keeps in memory: the follower is late even for a write
+  /// that was sent through it. testing::simulation does not show this delay.
   [[nodiscard]] virtual bool followers_may_apply_late() const { return false; }
 
   // Hooks. An exception from a hook is logged and otherwise ignored.
@@ -276,6 +283,9 @@ class processor {
   /// Follows each leader_started() once: when that term's leadership ends, the replica exits or the
   /// node stops. Another node may lead before this call, so set propose_options::expected_term in
   /// the commands of a leader's own work.
+  ///
+  /// A killed process calls nothing. node::stop() waits for the last call, so whatever it uses must
+  /// outlive the node: declare a thread pool before the node, not after it.
   virtual void leader_stopped() {}
   /// The role, the leader or the term changed. Called before leader_started() and leader_stopped().
   virtual void member_changed(const member_state& state) { static_cast<void>(state); }
@@ -287,12 +297,20 @@ class processor {
 struct loads_aside {};
 
 /// An additional base class for a processor that always returns quickly. It then runs on the I/O
-/// threads, which saves two thread switches per batch. If it sleeps or hangs, the node stalls.
+/// threads, which saves two thread switches per batch. If it or a completion of its group sleeps or
+/// hangs, the node stalls.
 struct never_blocks {};
 
 /// An additional base class for a processor that needs the time, as for leases. Each command then
 /// has command::time, which one wrong clock among three cannot move. Keep the deadlines in the
 /// state. A query has no time, so it may see something that is due and has not expired yet.
+///
+/// The time is the median of the voters' clocks; those of learners and other nodes do not count. A
+/// group with nothing due stays idle. After a restore, all that has become due since the backup
+/// expires at once.
+///
+/// Adding this class to a running processor is a new version. The time is zero while a node with
+/// the earlier program leads, so use it, and set deadlines, only in commands of the new version.
 class timed {
  public:
   /// The earliest deadline in the state. Called on the leader, like a hook, after each commit.
@@ -300,6 +318,7 @@ class timed {
   /// Runs like apply(), on every node, in an entry that the leader appends at that time or later.
   /// Handle what is due at `entry.time`, which may be nothing. If something is left, as after a
   /// limited number of keys, the next call follows after 10 ms; after an exception, after 1 s.
+  /// If it crashes, correct the program: skipping its entry leaves the deadline in the state.
   virtual void expire(const command& entry, state_batch& batch) = 0;
 
  protected:
@@ -312,6 +331,10 @@ class timed {
 /// Pass this to server::add() to let administrators call a group from troupectl, the console and
 /// HTTP. An empty function passes the bytes through unchanged, which suits a text protocol. The
 /// functions run concurrently on the I/O threads and must not block.
+///
+/// For a kind's group, users with the permission `command` or `query` can call it too, except from
+/// the console. If a function throws while it shows a response, a query fails with refused. A
+/// command has been applied by then, so it fails with outcome_unknown.
 struct text_form {
   /// The bytes for the processor, or an error message for the user.
   using typed = raft::expected<std::string, std::string>;

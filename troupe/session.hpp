@@ -23,7 +23,7 @@ struct session_options {
 };
 
 /// Cheap to copy and thread-safe. The processor needs no support for sessions. No function blocks;
-/// see troupe::group for where a future may be waited for.
+/// see troupe::group for where a future may be waited for. A session ends with its node or client.
 class session {
  public:
   using opened = raft::expected<session, error>;
@@ -43,6 +43,11 @@ class session {
   ///   session_expired   the command was not applied; open a new session
   ///   term_mismatch     the leader's term is not `expected_term`; the command was not applied
   ///   outcome_unknown   an attempt was lost, and no later attempt could find out its result
+  ///
+  /// A retry gets the first reply, also a rejection with the processor's own code and reason. If
+  /// that reply has more than 64 KiB, it gets outcome_unknown with the reason reply_lost. After a
+  /// lost attempt, outcome_unknown also replaces term_mismatch, because the old leader may have
+  /// accepted that attempt.
   void propose(shared_bytes command, const propose_options& options, completion done) const;
   [[nodiscard]] std::future<result> propose(std::string command,
                                             const propose_options& options = {}) const;

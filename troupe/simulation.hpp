@@ -4,7 +4,12 @@
 //
 // The same seed and the same calls give the same run. After each log entry it compares the writes
 // and responses of all replicas, also when a restarted node replays its log, and throws failure if
-// they differ. Callbacks and CAF actors run on the calling thread, while the simulation runs.
+// they differ. It also does if they send different messages, or if a hook throws, which a node only
+// logs. Callbacks and CAF actors run on the calling thread, while the simulation runs.
+//
+// The handle in a processor's group_context belongs to its node: a partition stops its requests,
+// and after kill() its completions are never called. Unlike a real process, a killed node runs its
+// destructors, and a CAF processor that was leading also gets leader_stopped().
 #pragma once
 
 #include <cstdint>
@@ -98,6 +103,8 @@ class simulation final : public test_cluster, private group_catalog {
   /// For a processor that is a CAF actor; include caf.hpp. `make` is the last argument of
   /// add_actor() or add_actor_processor(), or of their forms for kinds if `group` is `KIND:KEY`.
   /// The actor and its children run in virtual time, so none of them may be detached or blocking.
+  /// If it exits, the simulation prints the reason and restarts that replica after 200 ms. Its type
+  /// comes from the first parameter of `make`, so write that as Actor::pointer, not auto.
   template <class Make>
   simulation(const std::string& group, Make make, const simulation_options& options = {})
       : simulation(options, nullptr) {
@@ -159,7 +166,8 @@ class simulation final : public test_cluster, private group_catalog {
     return all;
   }
   /// The app's own effect handlers never run. An effect without a result succeeds unless it has a
-  /// stub; one with a result needs a stub. `handler` is like that of app::effect().
+  /// stub; one with a result needs a stub. `handler` is like that of app::effect(), so it is
+  /// retried if it throws. It may return any version of the result.
   template <class Request, class Handler>
   void stub(Handler handler) {
     add_stub(durable::define_stub<Request>(std::move(handler)));

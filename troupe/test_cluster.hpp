@@ -120,7 +120,9 @@ class test_cluster {
   /// Internal: needs a leader.
   [[nodiscard]] durable::shard_status status_of(int shard);
 
-  // Faults.
+  // Faults. None waits for the failover. After isolate(), leader() returns the old leader until
+  // that steps down or is replaced. And the next propose() may still go to a killed, paused or
+  // isolated leader and fail with outcome_unknown, even if leader() already returns another node.
 
   /// Ends the node without warning. It keeps its data. Does nothing if the node is down.
   void kill(int node);
@@ -134,7 +136,8 @@ class test_cluster {
   /// Runs for `time` and injects a kill, restart or partition about every 2 s, chosen by the seed.
   /// The last faults remain until heal().
   void random_faults(duration time);
-  /// Restores all links and starts the nodes that are down.
+  /// Restores all links and starts the nodes that are down. Unlike `troupectl local heal`, it does
+  /// not resume a paused node.
   void heal();
 
  protected:

@@ -18,6 +18,11 @@
 // its earlier steps. It must therefore be deterministic, like any handler. A wait without a result
 // leaves the function by a private exception, so destructors run each time. A wait in a destructor
 // or another noexcept function makes the run stuck.
+//
+// An exception has no stack trace, so add context with std::throw_with_nested. The status and the
+// steps of a stuck run then show a line for each cause. The errors that your code receives have no
+// such lines, because programs may compare their text; the causes of a permanent_error or a
+// step_failed appear only in the node's log.
 #pragma once
 
 #include <cstdint>
