@@ -7,7 +7,11 @@ import { builtIn, type Files, firstLine, plain, variable, WatchedFile } from "./
 export interface ConnectionOptions {
   /** HTTP addresses or URLs of nodes. Default: TROUPE_ENDPOINTS, or the nodes of ./run. */
   endpoints?: string | readonly string[];
-  /** Default: TROUPE_TOKEN. A function is called again when its token is rejected. */
+  /**
+   * Default: TROUPE_TOKEN. A function is called again when its token is rejected. If it throws, it
+   * is called again after 0.5 s, and that pause doubles up to 8 s. At the timeout, the request
+   * fails with `unreachable`. To fail at once, throw a TroupeError with the code `forbidden`.
+   */
   token?: string | (() => string | Promise<string>);
   /** A file with the token, which may be replaced at any time. Default: TROUPE_TOKEN_FILE. */
   tokenFile?: string;

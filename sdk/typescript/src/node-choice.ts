@@ -1,4 +1,5 @@
-// Which of the given nodes gets the next request. See docs/specification/sdks.md#choice-of-a-node.
+// Which of the given nodes gets the next request. The search for the leader is described in
+// sdk/python/src/troupe/_network/leader_search.py.
 
 import type { Clock } from "./clock.js";
 

@@ -111,7 +111,28 @@ class App(AppDefinition):
     def actor(self, cls: type | None = None, /, *, name: str | None = None, **options: Any) -> Any:
         """Declares an actor type, whose annotated attributes are its stored fields. A command that
         raises anything but Reject runs again after a pause, unless a caller waits for it. With
-        `retry_exceptions=True` that one does too, and with `False` none does."""
+        `retry_exceptions=True` that one does too, and with `False` none does.
+
+        A command fails if it changes an attribute that is not stored: one that starts with `_`, has
+        `init=False` or is not declared. A `cached_property`, a `ClassVar` and a field with
+        `compare=False` are not compared, and an object without `__eq__`, such as a lock, equals any
+        other of its class.
+
+        A state loads without validators or `__init__`, except inside an `Exact` form. When a
+        handler returns, the validators run on a copy, and their output is discarded.
+
+        The validators of a message's class take effect once: the worker keeps their output only if
+        a second run leaves it unchanged, and never for a message from an actor, timer or run. A
+        sender raises ValueError for an object that the worker would change again, as with a
+        discount that stops at 0. Validators in the hint of a parameter, or of a standard
+        dataclass's field, run only in the worker, and their output is always kept.
+
+        A `default_factory` is generated if two calls differ, or if it gives about the current time.
+        So is one that calls a clock, `random`, `os.urandom` or `os.getpid`, if its value has the
+        same JSON in both forms, as an int has and a timedelta has not. Its field then has the
+        `Exact` form, and an actor gets the value with its first command. A run is stuck if it has
+        recorded a value without that field, unless the factory changes only slowly, as one for the
+        current year does."""
         def declare(cls: type) -> type:
             declared = ActorType(self.name, self._known, cls, name or cls.__name__, **options)
             self._add(declared, cls)
@@ -168,7 +189,13 @@ class App(AppDefinition):
                     max_bytes: int | None = None, keep_runs: bool = False,
                     types: ServedTypes | None = None, **access: Unpack[Access]) -> None:
         """Runs a worker until its task is cancelled or a newer version replaces it. `async`
-        handlers run on the caller's event loop. Raises Error if the cluster rejects the app."""
+        handlers run on the caller's event loop. Raises Error if the cluster rejects the app.
+
+        Each handler and run starts with empty context variables, but gets the program's `decimal`
+        context. A plain handler keeps its thread after its timeout. There are at most 1,024 more
+        threads than `concurrency`; if code that hangs uses them all, the worker logs a warning and
+        takes no work until one returns. While handlers or steps wait to start, results are held
+        back for up to 20 ms, so that one request carries many."""
         await self._worker(concurrency, grace, max_bytes, keep_runs, access, types).serve()
 
     def run(self, *, concurrency: int = 4096, grace: timedelta = _GRACE,
@@ -177,7 +204,11 @@ class App(AppDefinition):
         """Runs a worker until SIGTERM or SIGINT, and gives running handlers `grace` to finish.
         A second signal ends the process. Exits with a message if the cluster rejects the app.
         With `keep_runs`, it continues the runs of its version after a newer one is active.
-        With `types`, such as `[Cart, render]` or their names, it serves only those."""
+        With `types`, such as `[Cart, render]` or their names, it serves only those.
+
+        It logs to standard error, unless the program has configured logging. A record has its
+        escaped stack in `exc_text`, and the original exception in `exc_info`. A formatter that
+        overrides `formatException`, as to hide secrets, gets the stack and must escape it."""
         async def main() -> None:
             worker = self._worker(concurrency, grace, max_bytes, keep_runs, access, types)
             has_returned = threading.Event()

@@ -190,6 +190,15 @@ export class Actor<D extends ActorDeclaration = ActorDeclaration> {
 /**
  * Declares an actor type. `app.actor` adds its handlers, and `client.ref` calls it. To call a
  * C++ actor, declare the messages that you use.
+ *
+ * Where a schema has a codec, pass decoded values. A nested object's struct is named after its
+ * place, such as `Order_address`, unless it has `.meta({ id: "Address" })`.
+ *
+ * A default counts as generated if it reads `Date` or `Math.random`, is the current time, or
+ * differs between two calls. The sender then generates it, or an actor's first command does. A
+ * replay or a repeated `start` does not compare it, and a run is stuck if it has recorded a value
+ * without it. Any other default is a constant of the schema, and cannot change. So if one such as
+ * the current year was registered as a constant, write that value as a literal.
  */
 export function actor<const D extends ActorDeclaration>(
   name: string,

@@ -49,11 +49,18 @@ type ResponseHandlers<D, T> = {
   [N in Names<D, "responses">]: [T] extends [ResponseValue<D, N>] ? N : never;
 }[Names<D, "responses">];
 
-/** A handler's changes and actions commit together when it returns, or not at all. */
+/**
+ * A handler's changes and actions commit together when it returns, or not at all. A worker logs a
+ * later action or change of `state`. A simulation fails for those, for a later change through any
+ * other reference, and for a Reject that the handler has not awaited.
+ */
 export interface Context<D> extends QueryContext<D> {
   state: State<D>;
   readonly tables: Tables<D> & ReadonlyTables<D>;
-  /** The same for every run of this message. Pass it to external systems. */
+  /**
+   * The same for every run of this message. Pass it to external systems. After a restore or rescue,
+   * it stays if the commit that created the message has survived.
+   */
   readonly idempotencyKey: string;
   /** 1, plus the earlier runs of this message that the current leader knows of. */
   readonly attempt: number;

@@ -8,7 +8,10 @@ import type { Item } from "./protocol.js";
 
 /** One attempt of a step's function, which gets it from `attempt()`. */
 export interface Attempt {
-  /** The same for all attempts of this step, also after `resume`. Pass it to external systems. */
+  /**
+   * The same for all attempts of this step, also after `resume`. Pass it to external systems. After
+   * a restore or rescue, it stays if the run's start has survived and the request is the same.
+   */
   readonly key: string;
   /** From 1. */
   readonly number: number;

@@ -21,6 +21,11 @@ export interface ReadonlyTable<K, V> {
 /**
  * Reads see the handler's own writes, which commit with its other changes. As in a Map, a row that
  * is changed in place after `get`, `scan` or `put` is stored too.
+ *
+ * A command fails if a row has changed since its `put`, and is the same object as another row or a
+ * field. Nested objects may be shared. Beyond about 32 MiB, the unchanged rows of earlier scans are
+ * released and frozen, so a later change throws; rows with a Map, a Set, bytes or an instance of
+ * your class are kept. After `c.destroy()`, a `put` fails.
  */
 export interface Table<K, V, Put = V> extends ReadonlyTable<K, V> {
   put(key: K, value: Put): void;

@@ -1,4 +1,5 @@
 // Tells a field's literal default from a generated one, and knows the fields that have theirs.
+// Taking every function for generated would change the registered schema of `() => []`.
 
 import { isPlainObject } from "./json.js";
 

@@ -1,6 +1,10 @@
 // JSON for values that the cluster has no type for, and that plain JSON cannot hold. Such a value
 // becomes an object with one member, whose name starts with "$". Other such names get a second "$".
 // Only what is inside {"$tagged":…} is read that way, because the schema may once have been plain.
+//
+// "Values" in docs/reference/typescript.md lists the tags. Steps have two more forms. An array with
+// properties is {"$array":[[1],{"count":1}]}. A result is null for `undefined`, and
+// {"$tagged":null} for null, except in a record without `check` and in the engine of released/.
 
 import { InvalidValue } from "../errors.js";
 import { literalDefaults } from "./defaults.js";

@@ -15,6 +15,18 @@ type Commands<D> = Names<D, "api" | "internal">;
  * RunCancelled. Steps that start before the first `await` run in parallel. If the function waits
  * for a step but ends without its result, as after a `Promise.all` that has failed, the step is
  * stopped and undone.
+ *
+ * A branch that loses a `Promise.race` keeps running until the function ends. Unless you await it
+ * again, the steps whose results it gets after its loss are undone too. They stay, and become dead
+ * letters, if the branch has gone on to a step without an undo step or has changed what the
+ * function does. They also do if a later step runs a closure, which may have captured the result.
+ *
+ * If such a branch waits for a signal, a wait that has started since its loss gets that signal
+ * first. Without such a wait, the loser takes it. A `w.signal` that is passed directly to
+ * `Promise.race` or `Promise.any` takes no signal if it loses.
+ *
+ * On Bun, while a loser is pending, every wait from before its loss leaves its signal to a later
+ * wait. Of the loser's later results, only the one that ends it is undone.
  */
 export interface BaseStep<T> extends Pick<Promise<T>, "then" | "catch" | "finally"> {
   /**
@@ -107,6 +119,10 @@ export interface StepStarter {
    * Runs an ordinary function that does I/O, at least once, and records its result. It starts
    * later, may repeat, and is skipped in a replay. So pass data that changes as arguments, and
    * return what the workflow needs. An exception is retried, and a Reject fails the step.
+   *
+   * A replay compares a hash of the arguments. That ignores the order of an object's keys, and
+   * members that are `undefined` or an empty collection. It also ignores a field at its literal
+   * default, in an object that the workflow got through a schema, but not in a copy of it.
    *
    * @example
    * const room = await w.step("reserve", reserve, guest, 2).undo(release, guest);

@@ -173,7 +173,11 @@ class _LoopThread:
 
 
 class Client:
-    """Like AsyncClient, but its methods block. Thread-safe. Use it in `with`."""
+    """Like AsyncClient, but its methods block. Thread-safe. Use it in `with`.
+
+    It keeps working after a fork, and after the main thread has ended. Under gevent, a call blocks
+    only its own greenlet, and a token function runs in a greenlet of the caller's thread. A worker
+    needs a process that gevent has not patched. eventlet is not supported."""
 
     def __init__(self, *, timeout: timedelta = TIMEOUT, **access: Unpack[Access]) -> None:
         self._client = AsyncClient(timeout=timeout, **access)

@@ -134,7 +134,9 @@ class Context:
 
     @property
     def idempotency_key(self) -> str:
-        """The same for every run of this item, and for no other. Empty in a query."""
+        """The same for every run of this item, and for no other. Empty in a query. After a restore
+        or rescue, it stays if the commit that created the item has survived. Work that a repeated
+        handler creates gets new keys."""
         return str(self._item.get("idempotency_key", ""))
 
     @property

@@ -63,7 +63,11 @@ class Table(Generic[K, V]):
     """`messages: troupe.Table[int, Message]` in an actor declares ordered rows, for state that is
     too large for its fields. Reads see the handler's own writes, which commit with its other
     changes. As in a dict, a row that is changed in place after `get`, `scan` or `put` is stored
-    too. An `async` handler awaits `aget`, `acount` and `ascan` instead."""
+    too. An `async` handler awaits `aget`, `acount` and `ascan` instead.
+
+    A command fails if a row has changed since its `put`, and is the same object as another row or a
+    field. Nested objects may be shared. Beyond about 16 MiB for each table, the rows that the
+    handler no longer refers to are released. After `c.destroy()`, a `put` fails."""
 
     _is_table = True
 

@@ -19,7 +19,11 @@ Token = str | Callable[[], str | Awaitable[str]]
 
 
 class Access(TypedDict, total=False):
-    """How to reach a cluster. Each default comes from a variable, such as TROUPE_ENDPOINTS."""
+    """How to reach a cluster. Each default comes from a variable, such as TROUPE_ENDPOINTS.
+
+    A `token` function is called again whenever its token expires. If it raises, it is called again
+    after 0.5 s, and that pause doubles up to 8 s. At the timeout, the request fails with
+    "unreachable" and the function's error. To fail at once, raise Error "forbidden"."""
 
     endpoints: str | Sequence[str]
     token: Token

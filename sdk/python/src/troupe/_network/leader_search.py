@@ -1,6 +1,16 @@
-"""Finds the endpoint whose node leads an app. See docs/specification/sdks.md#choice-of-a-node.
+"""Finds the endpoint whose node leads an app.
 
-It runs in the background, so that no request waits for an endpoint that is down.
+A node that leads none of the app's shards adds `Troupe-Forwarded: true` to its response. After one
+such response, or four in a row for a client, the SDK sends `GET /actors/v1?leads=APP` to its other
+endpoints. Later requests go to the first that returns {"leads":true}. No response names an address,
+so only the given endpoints are used. Requests in flight finish at the former node, and their
+failure does not move the SDK again.
+
+The SDK uses one node at a time, so that calls can share a batch. A client may call several apps,
+and a rare command to one must not move it from the leader of a busy one. End users' clients,
+workers of an inactive version and simulations do not search.
+
+The search runs in the background, so that no request waits for an endpoint that is down.
 """
 
 import asyncio

@@ -53,12 +53,17 @@ may_be_earlier = ContextVar("troupe.may_be_earlier", default=True)
 
 class Retired:
     """`old: Annotated[int, Retired] = 0` marks a field or parameter that is no longer stored.
-    `migrate` can still read the field."""
+    `migrate` can still read the field, and its value is dropped afterwards."""
 
 
 class Exact:
     """`Annotated[datetime, Exact]` stores the JSON that Pydantic makes of a value, in place of the
-    usual form. A value that would not come back equal is rejected."""
+    usual form. A value that would not come back equal is rejected.
+
+    It keeps microseconds, an offset from UTC and a model's extra fields, but no zone's name such
+    as Europe/Paris. A model has this form anyway if it allows extra fields and needs the form for
+    any field. Inside it, only a field that is None stays unset. Its JSON Schema appears in OpenAPI,
+    but the cluster does not compare that between versions."""
 
 
 class Codec(NamedTuple):

@@ -53,7 +53,12 @@ class Link:
 
 @dataclass(frozen=True)
 class Attempt:
-    """One run of a step's function."""
+    """One run of a step's function. An `async` function is cancelled as a task once its result
+    would no longer be recorded, as after its timeout. After `step.cancel()` it goes on, like a
+    plain function, unless it tests `cancelled` or awaits `until_cancelled()`.
+
+    After a restore or rescue, a step keeps its `key` if the run's start has survived and the step
+    makes the same request."""
 
     key: str  # The same for every attempt of this step. Pass it to external systems.
     number: int

@@ -74,7 +74,12 @@ class Steps:
             room = await w.step("reserve", hotels.reserve, guest, nights=2)
 
         The function starts later, may repeat, and is skipped in a replay. So pass data that
-        changes as arguments, and return whatever the workflow needs. See also `troupe.attempt`."""
+        changes as arguments, and return whatever the workflow needs. See also `troupe.attempt`.
+
+        A result that would not come back equal, or that has the reserved key `$troupe.class`, makes
+        the run stuck. It may lose an attribute that starts with `_`, as the responses of many
+        libraries do; reading that then makes the run stuck, so return its value too. An exception
+        from `rejects` keeps up to 64 KiB of its public attributes."""
         return self._engine.effect(text(name), Effect.of(function, args, kwargs, self._options))
 
 
@@ -102,7 +107,24 @@ class RunRef(Generic[R]):
 
 class Workflow(Steps):
     """The first parameter of a workflow. Another worker may replay the function from its start,
-    so it must do all I/O in steps, and otherwise be deterministic."""
+    so it must do all I/O in steps, and otherwise be deterministic.
+
+    The run has its own event loop, with these rules for asyncio:
+
+    - `wait_for` cancels the task that awaits a step, which is like `step.cancel()`. If you cancel a
+      `w.race` or an `asyncio.wait`, their steps go on until the function ends.
+    - A bug in a task that nothing awaits makes the run stuck.
+    - Let RunCancelled leave a background task. If the task catches it, the run is undone as if the
+      function had. But if the function has gone on in a shield, the run completes, and its steps
+      that have an undo step become dead letters.
+    - `all_tasks()` is a set, which `sorted(tasks, key=hash)` puts into a fixed order. A set in an
+      input, signal or result has the same order in every replay.
+    - If you leave an `async for` early, wrap its generator in `contextlib.aclosing`. The loop does
+      not close abandoned generators, so their `finally` blocks would run only until they wait.
+    - Python 3.12 changed the order in which `wait_for` starts tasks. If that confuses the steps of
+      a run that began on Python 3.11 or earlier, the run is stuck, and needs its former worker.
+      `troupe.testing.check_runs` finds such runs.
+    """
 
     @property
     def key(self) -> str:

@@ -127,7 +127,8 @@ class Step(abc.ABC, Generic[T]):
         return self
 
     def undo_options(self, **options: Unpack[StepOptions]) -> Self:
-        """The options for the functions that `undo` and `cleanup` register from now on."""
+        """The options for the functions that `undo` and `cleanup` register from now on. By default
+        they have the default options, and not those of this step."""
         self._undo_options = options
         return self
 

@@ -1,4 +1,10 @@
-// Compares what a step's function captures in a live run and in its replay.
+// Compares what a step's function captures in a live run and in its replay, during its first 100
+// uses, and for undo and cleanup functions again when the workflow's function ends. A difference
+// fails the test, as when one step assigns `cents` and the next pays that amount.
+//
+// These may be harmless, and are only warnings: a difference inside a library's object, or in a
+// field of `this` that only a called method uses, and a variable that the workflow assigns between
+// `w.step` and its next wait.
 
 import { inspect, types } from "node:util";
 import { isPlainObject } from "../../values/json.js";

@@ -35,7 +35,23 @@ class Simulation:
     """Real nodes in virtual time, with a worker of `app` in this thread. Use it in `with`.
 
     Time passes only during the calls of this object and of its clients. The same `seed` gives the
-    same history. `now` is the time at which it starts, by default the start of 2030."""
+    same history. `now` is the time at which it starts, by default the start of 2030.
+
+    Plain functions run one at a time, so one that waits for another must be `async`. While a
+    handler or step waits for real I/O, virtual time stops for up to 2 s, and then passes as real
+    time does. A wait fails once the app has been busy for `busy_max` of virtual time, or 24 times
+    as long with a timeout or in `advance`. A jump to a timer counts as about 3 s.
+
+    With `check_replays`, each workflow is replayed with the wall clocks shifted by about 400 days,
+    except one that was bound earlier, as by `from time import time`. The test fails if:
+
+    - the replay has other steps or another result, or a step or undo step captures other data;
+    - a function of yours calls a clock. Libraries, properties and constructors may;
+    - a step changes an argument and returns nothing, because the workflow would never see that;
+    - a step is used as a condition but never awaited, as in `if w.step(...):`.
+
+    Code that may be correct gets a warning, such as a captured variable that is assigned before the
+    step's first attempt, or a difference inside a library's object."""
 
     client: Client
     async_client: AsyncClient
