@@ -1,5 +1,8 @@
 // Reads and sets the marks of `troupectl import nacos`: /admin/v1/import/marks. The guard admits
 // only administrators.
+//
+// GET with items=7,9 returns {"values":[31,0]}, with 0 for no mark. POST with marks=7,31,9,0 sets
+// each item to the value after it. Both take up to 2,000 numbers.
 #include <algorithm>
 
 #include "http/access/access_routes.hpp"

@@ -2,7 +2,21 @@
 // the naming groups, and then, unless the service is persistent, with the ephemeral instances of
 // the peers. nacos/behaviour#order-of-requests. Independent of what is decided.
 //
-// A single slow peer must not stop writes, so the request then continues, but a 4xx becomes 503.
+// These requests catch up:
+//   - updating an instance, its health, a cluster or a service: always
+//   - registering a persistent instance, and creating or deleting a service: always, within the
+//     write's own timeout, unless the registration can be a TRY_ADD; see naming_operations
+//   - reading one instance or service: before a 4xx that reports it as missing
+//   - an ephemeral registration or a heartbeat: before the 400 for a persistent service
+//   - the first ephemeral registration in a service, or one with PUT: for at most 500 ms
+//   - a deregistration over HTTP: it responds when the owners have removed exactly the
+//     registrations that it found. A node that is slow or down receives it later, with its time,
+//     and removes only a registration from before that time.
+// Lists, and other heartbeats and ephemeral registrations, never do.
+//
+// A single slow peer must not stop writes, so after 1 s the request continues, but a 4xx becomes
+// 503. A peer is left out once a request to it has failed, which takes at most 4 s.
+//
 // Thread-safe. All functions continue on the caller's strand.
 #pragma once
 

@@ -52,7 +52,9 @@ class naming_operations : public std::enable_shared_from_this<naming_operations>
 
   [[nodiscard]] bool is_ephemeral(const naming::service_key& service) const;
   [[nodiscard]] bool is_ephemeral(const registration& r) const;
-  /// Whether TRY_ADD can express `r` and will probably succeed. The catalogue may be stale.
+  /// Whether TRY_ADD can express `r` and will probably succeed. The catalogue may be stale: if the
+  /// group rejects it, nothing is written, and the node catches up and decides again. A
+  /// registration that needs a snowflake id always catches up, because it reuses the stored id.
   [[nodiscard]] bool can_skip_catch_up(const registration& r) const;
   void register_persistent(const caller& by, registration r, const std::function<void()>& then);
   void register_after_catch_up(const caller& by, const pending_ptr& p);

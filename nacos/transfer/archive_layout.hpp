@@ -1,5 +1,9 @@
 // archive_layout: finds the metadata file and the GROUP/DATAID files among the entries of an
 // archive, which a user may have unpacked and repacked. Independent of the files' contents.
+//
+// The entries may be inside one folder. __MACOSX, ._NAME beside NAME, .DS_Store, Thumbs.db and
+// desktop.ini are skipped unless the metadata lists them. Duplicate files and names that are not
+// UTF-8 are reported.
 #pragma once
 
 #include <map>

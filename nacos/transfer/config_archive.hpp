@@ -1,6 +1,15 @@
 // config_archive: the archive layout that Nacos consoles export and import: one file GROUP/DATAID
 // per configuration, and a metadata file, .metadata.yml or the older .meta.yml. Independent of
 // requests and of where configurations are stored.
+//
+// `exportV2=true` and Nacos 3 write .metadata.yml, with each group, data id, type, description,
+// application and tags. `export=true` writes .meta.yml, with GROUP.NAME~EXTENSION.app=APPLICATION,
+// and the other details in each file's ZIP comment, which repacking loses. Without either file, the
+// type follows the extension.
+//
+// The metadata is UTF-8, and may have a byte order mark and CRLF. Contents are stored byte for
+// byte. A data id "cipher-…" is rejected unless its metadata has `encryptedDataKey`, which is empty
+// if it is not encrypted. An export fails beyond the import's limits, except that on its own size.
 #pragma once
 
 #include <cstdint>

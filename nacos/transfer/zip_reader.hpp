@@ -1,5 +1,8 @@
 // zip_reader: reads the files of an untrusted ZIP archive with libzip, within size limits.
 // Independent of what the files contain.
+//
+// ZIP64 is accepted. An archive is rejected for encrypted or overlapping files, compression other
+// than store or deflate, or a second directory.
 #pragma once
 
 #include <cstddef>

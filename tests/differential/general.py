@@ -20,7 +20,7 @@ def has_failed(response):
 
 
 def reason(difference, nacos, troupe):
-    """The id in docs/specification/nacos/differences.md that covers a difference, or None."""
+    """The id in docs/nacos/routes.md that covers a difference, or None."""
     if difference.nacos in EMPTY and difference.troupe in EMPTY:
         return "empty-values"
     if pick(nacos, "status") >= 500 and 400 <= pick(troupe, "status") < 500:

@@ -13,7 +13,8 @@ def rows(page):
 
 
 def intended_differences():
-    return [row[0].strip("`") for row in rows("specification/nacos/differences.md")]
+    """The rows that start with an id instead of a request."""
+    return [row[0].strip("`") for row in rows("nacos/routes.md") if "/" not in row[0]]
 
 
 def served_routes():

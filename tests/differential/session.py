@@ -88,7 +88,7 @@ class Session(contextlib.ExitStack):
 
     def record(self, label, value, intended=None, volatile=(), ordered=False):
         """Adds a JSON value to compare. `intended` maps field patterns ("body.data.*Count", or "*")
-        to ids in docs/specification/nacos/differences.md; an id alone covers all fields. Lists are
+        to ids in docs/nacos/routes.md; an id alone covers all fields. Lists are
         compared in any order unless `ordered`."""
         if isinstance(intended, str):
             intended = {"*": intended}

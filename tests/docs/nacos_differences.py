@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""docs/specification/nacos/differences.md lists each id once, and only ids that the differential
+"""docs/nacos/routes.md lists the id of each difference once, and only ids that the differential
 test uses.
 
 The differential test reads the page, and rejects ids that are not on it.
@@ -20,7 +20,7 @@ def main() -> int:
     wrong = [f"{name} is listed twice" for name in set(listed) if listed.count(name) > 1]
     wrong += [f"no case uses {name}" for name in listed if f'"{name}"' not in sources]
     for what in wrong:
-        print(f"docs/specification/nacos/differences.md: {what}")
+        print(f"docs/nacos/routes.md: {what}")
     return 1 if wrong or not listed else 0
 
 

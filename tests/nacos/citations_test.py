@@ -29,7 +29,7 @@ def sources():
 
 class CitationsTest(unittest.TestCase):
     def test_every_cited_heading_of_the_nacos_behaviour_exists(self):
-        known = anchors(ROOT / "docs/specification/nacos/behaviour.md")
+        known = anchors(ROOT / "docs/nacos/behaviour.md")
         cited = [(path, name) for path, text in sources() for match in BEHAVIOUR.finditer(text)
                  for name in re.findall(r"#([a-z0-9-]+)", match[1])]
         self.assertGreater(len(cited), 100)

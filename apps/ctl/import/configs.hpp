@@ -3,6 +3,11 @@
 //
 // The import keeps no state. Each row that it adds to Troupe's history names the Nacos change that
 // it replays, so the newest row shows where to resume, or that another client has written since.
+//
+// The history is replayed only when a configuration differs, and within Troupe's limits. It is not
+// compared, and not copied for deleted configurations. A note names the versions that Troupe
+// rejects, and the releases by tag or by rule that the history shows. A configuration that a client
+// encrypted keeps its data key. Nacos 3 does not return `use`, `effect` and `schema`.
 #pragma once
 
 #include <string>

@@ -1,6 +1,10 @@
 // marks: remembers in Troupe what the import last wrote for each account and service. An item that
 // is otherwise now was changed or deleted in Troupe. Configurations have their history for that.
 // Independent of what the items mean.
+//
+// An item without a mark counts as changed if it differs, except for a service or cluster that has
+// only the default settings. Namespaces have no marks: their names and descriptions are replaced.
+// Until the cluster's upgrade is finished there are no marks, and the import adds a note.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,9 @@
 // services: reads services with their clusters and persistent instances from either server, and
 // writes them to Troupe. Independent of comparing them.
+//
+// A Nacos 1.x service with both persistent and ephemeral instances becomes persistent, and gets a
+// note. A disabled ephemeral instance gets one too. Values that an operator has set for an instance
+// in Troupe override the imported ones, even with --overwrite.
 #pragma once
 
 #include <string>

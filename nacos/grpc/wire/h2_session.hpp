@@ -3,6 +3,10 @@
 //
 // One thread at a time. Limits: h2_limits and the memory budget for messages. A protocol violation
 // or a flood ends the session immediately; exceeding any other limit rejects only that call.
+//
+// With `--path /Request/request`, 7 of h2spec's 145 cases fail. Five send on a closed stream, which
+// is forgotten at once to save 250 KB per busy connection. Two expect a body for a request without
+// a message.
 #pragma once
 
 #include <chrono>

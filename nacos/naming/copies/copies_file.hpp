@@ -3,6 +3,9 @@
 // saved instances are used after a restart. nacos/behaviour#copies.
 //
 // Blocks; one thread at a time. A read or write failure only logs a warning.
+//
+// It saves about 5 s after a change, or later if that would exceed 1 MB/s, once a minute, and at
+// shutdown. The file may be deleted at any time, and a corrupt one is ignored.
 #pragma once
 
 #include <cstdint>
