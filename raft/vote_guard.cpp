@@ -1,3 +1,27 @@
+// The gaps in the cases of vote_guard.hpp, to which docs/concepts/guarantees.md refers.
+//
+// Case 1 waits for no learner, so it does not protect a group's only voter. A voter counts as down
+// after an election timeout in which its node accepts no connection, or sends without replying for
+// the group. One that accepts connections but sends nothing is awaited until the group has a
+// leader. If a majority is rolled back undetected, a node that still has the later writes stops the
+// group and keeps its data if the logs' terms differ. Otherwise it takes the majority's state.
+//
+// Case 2 lasts across restarts, and includes the shards that the node got after the copy was made.
+// It does not cover:
+// - voters that were added after the copy's last configuration, if all earlier ones still respond;
+// - groups other than shards of which the copy has no entry;
+// - writes left only on a learner, or only in copies whose last term is older than another voter's;
+// - a paused or partitioned former leader that has not yet stepped down;
+// - a copy without the file `origin`, or from before feature level 1.
+//
+// A shard elects no leader while half of its voters or more run on copies that do not contain it.
+// If they are its initial voters, the operator accepts just enough copies to form a majority with
+// the nodes that have its data. Otherwise the operator stops the copies, and rescues the shard.
+//
+// Case 4 keeps the empty replicas of a shard or a kind's group from electing each other, even while
+// the node with the data is down. If that node is lost too, the operator stops all but one of them
+// and rescues the group empty, or removes it. It does not cover a shard whose first leader restarts
+// before the directory has recorded the start, and takes writes while that record is missing.
 #include "raft/vote_guard.hpp"
 
 #include <algorithm>

@@ -1,6 +1,6 @@
 // kinds: groups that are created and removed while the program runs, such as one for each tenant. A
-// kind is a factory for processors: see node::add_kind() and docs/concepts/kinds.md. Independent of
-// whether the caller is a node or a client.
+// kind is a factory for processors: see node::add_kind() and docs/concepts/groups.md. Independent
+// of whether the caller is a node or a client.
 #pragma once
 
 #include <chrono>
@@ -54,7 +54,7 @@ struct group_context : group_identity {
 /// starts to hold the group: after its creation, a restart or a move. The object lives as long as
 /// that replica, and its processor::group() is not used. The calls come one at a time from a thread
 /// of the node, so it should be quick, and must not wait for a request. If it throws or returns
-/// null, the node logs that and tries again.
+/// null, the node logs that and tries again. It also logs a call that takes a second or more.
 using processor_factory = std::function<std::shared_ptr<processor>(const std::string& group)>;
 
 /// A kind, for node::add() and server::add(). Unlike add_kind(), it shows which group is meant.
@@ -117,6 +117,8 @@ class group_catalog {
   /// Succeeds once the group accepts commands, also if it existed before, so use create_new_group()
   /// for a sign-up. Further errors: refused (the cluster is full, or placement is paused),
   /// unknown_group (removed meanwhile).
+  ///
+  /// To create or remove many groups, start the calls at once, so that they share commits.
   void create_group(const std::string& group, std::function<void(error)> done);
   void create_group(const std::string& group, std::chrono::milliseconds timeout,
                     std::function<void(error)> done);
@@ -133,6 +135,7 @@ class group_catalog {
   /// Like find_or_create_group(), but fails with duplicate_group if the name is taken. A call with
   /// the `idempotency_key` that has created the group succeeds again, so give each sign-up its own,
   /// such as a UUID, of up to 256 bytes. With an empty key, a repetition finds the name taken.
+  /// Once the group is removed, the same key creates another, so stop repeating the call first.
   void create_new_group(const std::string& group, const std::string& idempotency_key,
                         std::chrono::milliseconds timeout, std::function<void(identified)> done);
   [[nodiscard]] std::future<identified> create_new_group(
@@ -152,6 +155,12 @@ class group_catalog {
   /// Further error: unknown_group (there is no such group). The call's own retries never reach a
   /// later group of that name. To repeat it, pass the exact name, which outcome_unknown quotes.
   ///
+  /// Without that majority it ends with outcome_unknown, but the group is no longer listed, and is
+  /// deleted when its voters return. On a server it also needs a quorum of the accounts' group.
+  /// With lease reads it takes an election timeout longer. A command in flight fails, and a session
+  /// gets session_expired. A node that has missed the removal may take a command to a later group
+  /// of that name for one to this group, and fail it with unknown_group.
+  ///
   /// A node can also erase a group that was added with node::add(), once every node runs without
   /// its processor. That has no timeout, and after refused nothing was changed.
   void remove_group(const std::string& group, std::function<void(error)> done);
@@ -162,7 +171,8 @@ class group_catalog {
 
   /// Replaces the kind's placement, which the cluster stores. After success, new groups follow it,
   /// and the replicas of the others are being moved. Needs placement and, from a client, an
-  /// administrator. Further error: refused (the cluster's nodes cannot meet it).
+  /// administrator. Further error: refused (the cluster's nodes cannot meet it, or no node is in
+  /// one of the zones). The kind's quota stays as it is.
   void place_kind(const std::string& kind, const kind_placement& wanted,
                   std::chrono::milliseconds timeout, std::function<void(error)> done);
   [[nodiscard]] std::future<error> place_kind(

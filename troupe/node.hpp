@@ -132,7 +132,7 @@ struct node_options {
   protections turned_off{};
 };
 
-/// For node::enable_placement(). See docs/concepts/scale-out.md.
+/// For node::enable_placement(). See docs/concepts/groups.md.
 struct placement_options {
   std::uint32_t replicas = 3;  ///< of each shard: 3 or 5
   /// A node that is down for this long is lost, and its replicas are rebuilt; 1 s to 30 days.
