@@ -88,7 +88,8 @@ class App(AppDefinition):
     """Raise `version` when the schema or the steps of a workflow change. `shards` is a power of
     two, which `troupectl app reshard` changes. With `shard_per_tenant` instead, the part of a key
     before its type's `shard_separator` names a tenant, which has a Raft group of its own.
-    `cancellation="strict"` has no effect."""
+    `idempotency_key_ttl` is how long a caller's key is kept, and `workflow_retention` how long a
+    finished run is. `cancellation="strict"` has no effect."""
 
     def __init__(self, name: str, *, version: int = 1, shards: int = 1,
                  shard_per_tenant: bool = False,
@@ -111,7 +112,7 @@ class App(AppDefinition):
     def actor(self, cls: type | None = None, /, *, name: str | None = None, **options: Any) -> Any:
         """Declares an actor type, whose annotated attributes are its stored fields. A command that
         raises anything but Reject runs again after a pause, unless a caller waits for it. With
-        `retry_exceptions=True` that one does too, and with `False` none does.
+        `retry_exceptions=True` that one does too, and with `False` none does. A query never does.
 
         A command fails if it changes an attribute that is not stored: one that starts with `_`, has
         `init=False` or is not declared. A `cached_property`, a `ClassVar` and a field with
@@ -205,6 +206,12 @@ class App(AppDefinition):
         A second signal ends the process. Exits with a message if the cluster rejects the app.
         With `keep_runs`, it continues the runs of its version after a newer one is active.
         With `types`, such as `[Cart, render]` or their names, it serves only those.
+
+        `concurrency` is the most handlers and steps that run at once, up to 8,192. `max_bytes` is
+        roughly the most states and messages that it holds, as stored; by default 16 MiB.
+
+        Its logger is `troupe`. Records quote users' text, so each further line starts with `|`, and
+        other control characters are escaped.
 
         It logs to standard error, unless the program has configured logging. A record has its
         escaped stack in `exc_text`, and the original exception in `exc_info`. A formatter that

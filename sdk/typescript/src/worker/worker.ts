@@ -36,7 +36,10 @@ export interface WorkerOptions extends ConnectionOptions {
   keepRuns?: boolean;
   /** It serves only these, such as `[Cart, Render]` or their names. Default: all. */
   types?: ServedTypes;
-  /** Default: `console`. */
+  /**
+   * Default: `console`. Records quote users' text, so each further line starts with `|`, and other
+   * control characters are escaped.
+   */
   logger?: Logger;
   /** Stops the worker gracefully, also while it is still looking for a node. */
   signal?: AbortSignal;

@@ -20,6 +20,7 @@ Token = str | Callable[[], str | Awaitable[str]]
 
 class Access(TypedDict, total=False):
     """How to reach a cluster. Each default comes from a variable, such as TROUPE_ENDPOINTS.
+    `tls_authority` is a PEM file with the CAs to trust. Workers ignore variables like HTTPS_PROXY.
 
     A `token` function is called again whenever its token expires. If it raises, it is called again
     after 0.5 s, and that pause doubles up to 8 s. At the timeout, the request fails with

@@ -35,7 +35,9 @@ class Simulation:
     """Real nodes in virtual time, with a worker of `app` in this thread. Use it in `with`.
 
     Time passes only during the calls of this object and of its clients. The same `seed` gives the
-    same history. `now` is the time at which it starts, by default the start of 2030.
+    same history. `now` is the time at which it starts, by default the start of 2030. A failed
+    assertion in a handler or step fails the test. The nodes run in `simulator`, or the program that
+    the variable TROUPE_SIMULATOR names, or the troupe-simulator beside the server.
 
     Plain functions run one at a time, so one that waits for another must be `async`. While a
     handler or step waits for real I/O, virtual time stops for up to 2 s, and then passes as real
