@@ -46,7 +46,8 @@ struct app_options {
   /// How long the response to a call with an idempotency key is kept. Changing this field or the
   /// next needs a new version.
   std::chrono::milliseconds idempotency_key_ttl = std::chrono::hours{24};
-  /// How long a finished run of a workflow is kept: 1 s to 3,650 days.
+  /// How long a finished run of a workflow is kept: 1 s to 3,650 days. A change needs a new
+  /// version, and also applies to the runs that have finished.
   std::chrono::milliseconds workflow_retention = std::chrono::days{7};
   cancellation_rule cancellation = cancellation_rule::strict;  ///< has no effect
 };

@@ -1,5 +1,5 @@
 // workflow: a function that may wait for days and survives any failover. See
-// docs/reference/workflows.md.
+// docs/concepts/workflows.md.
 //
 //     struct reminder {
 //       TROUPE_FIELDS(reminder)
@@ -18,6 +18,10 @@
 // its earlier steps. It must therefore be deterministic, like any handler. A wait without a result
 // leaves the function by a private exception, so destructors run each time. A wait in a destructor
 // or another noexcept function makes the run stuck.
+//
+// A destructor's steps are ignored at a wait without a result, at restart(), and if an exception
+// makes the run stuck. After a wait in a noexcept function, or an endless loop around
+// `catch (...)`, local variables are not destroyed.
 //
 // An exception has no stack trace, so add context with std::throw_with_nested. The status and the
 // steps of a stuck run then show a line for each cause. The errors that your code receives have no
@@ -85,6 +89,8 @@ class step_uncertain : public std::runtime_error {
 /// At most `max` effects with this name and key are in progress at once, across the whole app.
 /// With `per`, it is a rate instead: at most `max` of them begin within any period of that length.
 /// With app::shard_per_tenant(), each tenant has its own count.
+/// Changing a limit needs no new version. `troupectl app cancel-effect` returns the permit of an
+/// effect that hangs.
 ///
 ///     w.effect(send_mail{to}, {.name = "mail", .max = 100, .key = tenant, .per = 1min});
 struct step_limit {
@@ -118,7 +124,8 @@ class any_step {
   /// Gives up on an effect, at the next wait without a result or the end of the function. It gets
   /// no further attempt, and a running one sees attempt::is_cancelled(). get() still gives its real
   /// outcome, or step_failed if it never began. If it may have run and the function does not get
-  /// its value, it is undone even if the run completes.
+  /// its value, it is undone even if the run completes. No repair repeats it. The call has no
+  /// effect if the run gets stuck first, and makes the run stuck on any other step than an effect.
   ///
   ///     const auto room = w.effect(reserve{guest}).undo(release{guest});
   ///     if (!room.get_for(std::chrono::minutes{1})) room.cancel();
@@ -255,12 +262,16 @@ class workflow {
   /// metrics: steps and results must not depend on it.
   [[nodiscard]] bool is_replaying() const;
   /// Stores up to 16 KiB of the declared type, which `status` returns and watchers get. It is not
-  /// a step, and only the last value before the run waits or ends counts.
+  /// a step, and only the last value before the run waits or ends counts. Declaring the type needs
+  /// a new version, and until that is active this does nothing. A later change of the calls needs a
+  /// test of version(), because all replicas must store the same.
   template <class T>
   void set_progress(const T& value) {
     set_progress(durable::type_of<T>(), std::addressof(value));
   }
-  /// Whether the journal is 80% full.
+  /// Whether the journal is 80% full. Sends, signals and deadlines count as steps. After a step has
+  /// reached the limit, 1,000 steps and 2 MiB are left. Then only sends, undo steps and shielded
+  /// steps start, up to twice the limit.
   [[nodiscard]] bool should_restart();
 
   /// Calls `code`, and returns its result. A cancellation does not affect its steps and waits.
@@ -278,13 +289,17 @@ class workflow {
     return {replay_, post<Actor>(key, message, true)};
   }
   /// Like call(), without a result. If the receiver rejects the message, it is a dead letter.
+  /// It does not throw run_cancelled, because a destructor may call it. If a cancellation keeps it
+  /// from starting, the run fails, and until a wait has thrown no step starts, even in a shield.
   template <class Actor, class Message>
   void send(std::string_view key, const Message& message) {
     post<Actor>(key, message, false);
   }
 
   /// Runs the app's effect handler, at least once. To receive what that returns, declare
-  /// `using result = T;` in the request.
+  /// `using result = T;` in the request. A new leader cannot know whether a pending effect has had
+  /// an attempt. So its undo step then runs even if it is rejected or cancelled, and its retry
+  /// period counts from its start unless it has `at_most_once`.
   template <class Request>
   [[nodiscard]] step<typename durable::effect_result_of<Request>::type> effect(
       const Request& request) {
@@ -337,6 +352,7 @@ class workflow {
 
   /// The result of another run, once that has ended. The step fails if that run fails, and this
   /// run is stuck if it does not exist. A cancellation ends the wait, and does not reach that run.
+  /// It keeps waiting while that run is stuck or restarts. Up to 10,000 steps may await one run.
   template <class Workflow>
   [[nodiscard]] auto result_of(std::string_view key) {
     static_assert(durable::workflow_type<Workflow>,
@@ -365,6 +381,10 @@ class workflow {
   /// signals and a pending cancellation are kept. Results of unfinished steps are ignored.
   /// Cleanup steps run first, as after a return, and undo steps are then forgotten. Throws
   /// run_cancelled where a new step would.
+  ///
+  /// It waits for children, and for effects that are cancelled or have no permit yet. Other effects
+  /// continue outside the new journal, until they end or the run is cancelled, terminated or
+  /// deleted. One that a cancellation leaves uncertain becomes a dead letter.
   template <class Input>
   [[noreturn]] void restart(const Input& input) {
     restart_with(durable::type_of<Input>(), std::addressof(input));
@@ -418,7 +438,8 @@ class ref<Workflow> : public ref<durable::run_actor<Workflow>> {
                                                  const call_options& options = {}) const {
     return this->call_start(this->encode(input), options);
   }
-  /// Like start(), but replaces a run that has ended.
+  /// Like start(), but replaces a run that has ended. It is rejected while an effect of that run is
+  /// pending. An unfinished child keeps its key, which makes the new run stuck.
   [[nodiscard]] std::future<outcome<bool>> start_again(const durable::run_input_t<Workflow>& input,
                                                        const call_options& options = {}) const {
     return this->call_start(durable::encode_start_again(this->encode(input)), options);

@@ -1,5 +1,10 @@
 // cpp_run: the engine for a workflow in C++, whose function is replayed inside the command.
 // Independent of the workflow's types.
+//
+// A run that has started on 0.2.0 keeps journal_form::single_field and its limits until it
+// restarts. A step's result that does not fit is kept, and after `resume` the code can read it and
+// then return or restart. A call whose handler threw fails such a run, and a shielded child makes
+// it stuck. Its rejected steps are never undone, and a repair ignores `at_most_once`.
 #pragma once
 
 #include "durable/workflow/replay.hpp"

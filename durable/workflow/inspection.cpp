@@ -13,9 +13,13 @@ namespace troupe::durable {
 // A field that is added to a schema forces a new version on every app with a workflow. So those
 // with the prefix `troupe_` are in none, like undone_field. An actor or run stores the response
 // that it gets, and its SDK may reject unknown fields, so only clients get them.
+// HTTP shows them without the prefix, after the header `Prefer: explain-run`, and only where they
+// apply. The steps of a run with an earlier rule have none, because its journal does not connect
+// them.
 
 struct explained_step : described_step {
   std::string work;  ///< see step_lister::work_of()
+  // An undo or cleanup step has the number of the step that it reverses in one of these.
   std::uint32_t undoes = 0;
   std::uint32_t cleans_up = 0;
   // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): lists the base's fields too
@@ -30,7 +34,7 @@ struct explained_page {
   std::optional<std::string> input;
   std::vector<explained_step> steps;
   std::optional<std::uint32_t> next;
-  std::string parent;      ///< "type/key"
+  std::string parent;      ///< "type/key"; only for callers who may see exceptions
   std::string error_from;  ///< likewise, of the other run whose error this one has
   bool can_retry = false;
   TROUPE_NAMED_FIELDS(explained_page, "troupe_explained_page", "input", input, "steps", steps,
@@ -201,6 +205,11 @@ class step_lister {
   }
 
   /// What has become of a step's work. Empty if it has done none, or if that may still change.
+  ///   undone           its undo steps have completed
+  ///   undo_unfinished  one of them has started, but has not completed
+  ///   cleaned_up       a cleanup step has completed, and no undo step has started
+  ///   kept             the run has failed, and nothing has reversed it
+  ///   in_child         the child has failed or was asked to undo itself; see its own steps
   std::string_view work_of(step_number number) {
     const auto& step = journal_.step(number);
     // No step follows an undo or cleanup step that has not completed.

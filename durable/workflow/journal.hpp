@@ -192,7 +192,7 @@ inline constexpr std::uint32_t left_work = 2048;
 /// Its function has restarted, and is replayed once nothing runs in its children.
 inline constexpr std::uint32_t awaits_children = 4096;
 // From level 8.
-/// Its journal is strict, and follows the rules in docs/specification/workflows.md rather than an
+/// Its journal is strict, and follows the rules in docs/concepts/workflows.md rather than an
 /// earlier rule. A restart decides this anew.
 inline constexpr std::uint32_t rules_8 = 8192;
 /// Its owner has stopped it. It then undoes itself only when asked, and is `held` until then.

@@ -81,6 +81,7 @@ struct resume_run {
 struct get_run_status {
   TROUPE_NAMED_FIELDS(get_run_status, "troupe_run_status")
 };
+/// Returns a step_page. Steps count from 1, and `limit` is at most 100.
 struct get_run_steps {
   std::uint32_t from = 1;
   std::uint32_t limit = 100;
@@ -122,21 +123,26 @@ struct child_message {
 struct awaited_step {
   std::uint32_t number = 0;
   std::string kind;  ///< call, send, effect, sleep, signal or child
+  /// Of the message, effect, signal or child's workflow; "deadline" for the sleep that ends a wait.
   std::string name;
   std::string target;                  ///< "type/key" of a receiver or child
-  std::optional<std::int64_t> due_ms;  ///< of a sleep
+  std::optional<std::int64_t> due_ms;  ///< of a sleep, or of a worker's next attempt
   TROUPE_NAMED_FIELDS(awaited_step, "troupe_run_wait", "number", number, "kind", kind, "name", name,
                       "target", target, "due_ms", due_ms)
 };
 
 struct described_step : awaited_step {
-  std::string state;  ///< pending, completed, failed, uncertain or abandoned
+  /// pending, completed, failed, uncertain or abandoned. The last is for a sleep or signal that is
+  /// no longer awaited, an effect that was stopped before it could run, or a stopped child.
+  std::string state;
   std::int64_t started_ms = 0;
   std::optional<std::int64_t> ended_ms;
   std::optional<std::string> arguments;  ///< JSON text
   std::optional<std::string> result;     ///< JSON text
+  /// For a pending step: its last failure, which starts with "attempt N", and any limit that it
+  /// waits for.
   std::string error;
-  bool truncated = false;  ///< the arguments or the result are too long to be shown
+  bool truncated = false;  ///< the arguments or the result are above 4,096 bytes, and left out
   // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): lists the base's fields too
   TROUPE_NAMED_FIELDS(described_step, "troupe_run_step", "number", number, "kind", kind, "name",
                       name, "target", target, "due_ms", due_ms, "state", state, "started_ms",
@@ -147,22 +153,25 @@ struct described_step : awaited_step {
 struct step_page {
   std::optional<std::string> input;  ///< JSON text
   std::vector<described_step> steps;
-  std::optional<std::uint32_t> next;
+  std::optional<std::uint32_t> next;  ///< the next `from`; null on the last page
   TROUPE_NAMED_FIELDS(step_page, "troupe_run_page", "input", input, "steps", steps, "next", next)
 };
 
-/// A run's status without its typed result.
+/// A run's status without its typed result. Times are milliseconds since 1970.
 struct run_summary {
-  std::string phase;
-  std::uint32_t version = 0;
-  std::string error;
+  std::string phase;          ///< empty if there is no such run
+  std::uint32_t version = 0;  ///< see workflow::version()
+  std::string error;          ///< why it has failed, is stuck, or is undoing its steps
   bool cancel_requested = false;
   std::optional<std::int64_t> started_ms;
   std::optional<std::int64_t> ended_ms;
   std::uint32_t steps = 0;
   std::uint32_t queued_signals = 0;
+  /// Up to 100 steps of the current wait, or those that a repair of a stuck or failed run repeats.
   std::vector<awaited_step> waiting_for;
-  bool undone = false;  ///< it has ended, and has undone its steps; see undone_field
+  /// It has ended, and it or a child has taken an undo step; see undone_field. It is false if work
+  /// was left under an earlier rule.
+  bool undone = false;
 };
 
 }  // namespace troupe::durable

@@ -43,6 +43,7 @@ bool does_work(const step_request& request);
 bool needs_undoing(const journal_step& step);
 /// Whether a step has ended with neither a value, a rejection nor a limit that its program has set.
 /// With rules 8, the function never sees that outcome, because it might act on a mere outage.
+/// Trouble of a step that was already stopped is ignored, and after the run's end is a dead letter.
 bool is_trouble(const journal_step& step);
 
 /// The functions behind troupe::workflow and troupe::step.
@@ -56,7 +57,7 @@ class replay {
   /// Call it once. Throws only if this machine is out of memory or file descriptors.
   pass_result run();
   /// After a run() that ended stuck or failed: the steps that have stopped it, and the unread ones
-  /// that it has started last. See "Resuming" in docs/specification/workflows.md.
+  /// that it has started last. See run_engine::steps_to_repeat().
   [[nodiscard]] std::vector<step_number> steps_to_repair(bool is_retry) const;
   /// Starts those again that can be repeated. Returns whether there were any.
   bool repeat_steps(const std::vector<step_number>& steps, bool is_retry);
@@ -240,8 +241,8 @@ class replay {
   /// Returns false if a cancellation has come first. The steps that it has not taken remain.
   bool clean_up(bool may_be_cancelled);
   [[nodiscard]] bool runs_after_success(const undo_step& undo) const;
-  /// Whether a cancellation undoes the function, which has returned or restarted. See "The end of a
-  /// cancelled run" in docs/specification/workflows.md.
+  /// Whether a cancellation undoes the function, which has returned or restarted. See the earlier
+  /// rules in run_engine.hpp.
   [[nodiscard]] bool is_exposed() const;
   /// For such a function that was cancelled. It records a new decision.
   bool is_cancelled_by_now();

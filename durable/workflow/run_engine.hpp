@@ -19,6 +19,51 @@
 
 namespace troupe::durable {
 
+// Earlier rules. A journal keeps the rule with which it began, so that it replays as it was
+// written, and a parent and its child may differ. A new journal gets rules 8, those of
+// docs/concepts/workflows.md, if the cluster is at level 8 and the schema of the active version has
+// live_rules_8_name or cpp_rules_8_name. A new handler needs a new version, so no program changes
+// its rule unnoticed, and no worker of 0.6.0 gets a run that it cannot replay.
+//
+// `strict`, of 0.6.0, differs from rules 8:
+// - A called handler's exception, a key in use, a missing run, a terminated child and a full
+//   journal throw StepFailed. An uncaught one from a handler makes the run stuck only if no step
+//   has started since.
+// - An uncaught StepUncertain fails the run if its step has an undo or cleanup step.
+// - A rejected undo step is added to the run's error, and the other undo steps still run. A
+//   rejected cleanup step after success is a dead letter.
+// - A child's step may have an undo step, which is skipped if the child has undo steps of its own.
+// - Only step.cancel gives up a step.
+// - A cancelled child undoes itself at once, and its parent's wait throws StepFailed. Undoing waits
+//   for children, and for each step just before its own undo step.
+// - A function that has returned without RunCancelled is undone if the cancellation has stopped or
+//   refused a step, or if it has something to undo and its last step is not shielded.
+//
+// `stop` differs from `strict`:
+// - A function that catches RunCancelled and returns is undone, but completes with that result.
+// - A cancellation reaches only unfinished children, and none through a child that has finished. A
+//   completed child is not undone.
+// - A restart does not wait for children. They continue, and a cancellation still reaches them.
+// - A failure cancels only the children whose step has an undo step.
+// - Every uncertain step throws StepUncertain. If nothing catches it, the run is stuck, or in a
+//   worker is undone and fails if the step has an undo or cleanup step.
+// - In Python, an uncaught StepTimeout or timeout of asyncio undoes and fails the run.
+// - A failure ends only the retries of effects with an undo step. Undoing does not wait for the
+//   others, because an alert that hangs must not hold up a refund. A later `cancel` ends them.
+// - An effect that waits for its first permit when undoing begins or the run fails becomes a dead
+//   letter. One that the function starts just before it fails still runs. Undoing also drops a C++
+//   effect whose first attempt waits for its type's `concurrency`.
+// - In C++, a result that cannot be stored makes the run stuck when the function reads it.
+//
+// `interrupt` differs from `stop`:
+// - `cancel` makes a single wait for a sleep, a signal or a child throw an error that is both a
+//   RunCancelled and a StepFailed. Later steps run normally. `restart` forgets a cancellation that
+//   was thrown, and keeps any other.
+// - `cancel` does not reach the C++ effects from before a restart, nor after a failure the children
+//   from before one. It ends a stuck run only at a StepUncertain whose step cannot be repeated.
+// - A called handler's unexpected exception fails the run. In C++ it makes the run stuck in an undo
+//   or cleanup step, or if no step has started since a `resume`.
+
 /// The `options` record of a run under the cancellation rule `stop`, in any language.
 inline constexpr std::string_view stop_options = R"({"cancellation":"stop"})";
 /// That of a worker's run under the rule `strict`. A C++ run has stop_options, and both the mark.
@@ -99,7 +144,16 @@ class run_engine {
   /// For a request named run_result_name. Unless it is rejected, the engine sends its response.
   encoded_outcome await_result(std::uint64_t request_id, std::string_view tag,
                                std::string_view response_name);
+  /// A signal that is still queued at the run's end becomes a dead letter, but stays queued for
+  /// `retry`. Those behind a full queue are removed when reported, so a run that can be retried
+  /// reports them at the end of its retention. `delete` reports none. Unread signals that came with
+  /// `reuses_key` start the next run instead, except a run's own first one, which would start a
+  /// failing run again forever.
   encoded_outcome signal(std::string_view name, std::string_view payload, std::uint32_t flags = 0);
+  /// A stuck run is replayed, and undone if it would be stuck again before another step has
+  /// started. It stays stuck if its last step is shielded, if a shielded effect, call or child is
+  /// pending, or if a shielded step has made it stuck. In a failed run, this stops what still runs,
+  /// and `retry` then rejects the run.
   encoded_outcome cancel();
   encoded_outcome resume();
   /// For the run's timer, whose message is empty, or for an operator's command; see run_order.
@@ -112,6 +166,20 @@ class run_engine {
     return !state_.phase.empty() && !run_phase::is_final(state_.phase);
   }
   /// What `resume` would repeat if the run is stuck, or `retry` if it has failed. From level 5.
+  ///
+  /// `resume` can repeat an uncertain effect, a step with trouble (see is_trouble), and an undo or
+  /// cleanup step. `retry` can also repeat a rejected step, an effect with a new key. Among those:
+  /// 1. If a step's error has left the function, itself or as the explicit cause of another, that
+  ///    step is repeated, and none whose error was caught. In C++, equal texts are one error.
+  /// 2. Otherwise the function may have caught a step's error and thrown its own. That looks like
+  ///    an unrelated bug, so the caught steps are repeated only if a replay is still stuck.
+  /// 3. Unread failures of the steps that started last, without a wait between them, are repeated
+  ///    too. In a worker, so are those that other branches await.
+  ///
+  /// Only the first rule repeats a step with `at_most_once`. After a cancellation, a repeated
+  /// effect gets an attempt only if it is shielded. A run that stopped before 0.4.0 has not
+  /// recorded these steps, so all repeatable ones count, by rule 1 if its error quotes one of
+  /// theirs.
   [[nodiscard]] std::vector<step_number> steps_to_repeat();
   /// Whether an operator's `retry` would be accepted.
   [[nodiscard]] bool can_retry();
@@ -297,6 +365,9 @@ class run_engine {
   void report_to_waiters();
   /// Empty if only the function can still prevent it.
   [[nodiscard]] std::string reason_not_to_retry();
+  /// Ends the pause of each effect that is between two attempts. The next one is an ordinary retry,
+  /// with the same key. It needs its permit, and waits while the run is paused or a worker's run is
+  /// stuck. A finished run rejects this unless it has a pending effect or call.
   encoded_outcome retry_now();
   encoded_outcome erase();
   void stop_remaining_steps();

@@ -1,4 +1,4 @@
-// workflow_patterns: the examples of child, restart and shielded in docs/reference/workflows.md.
+// workflow_patterns: examples of child, restart and shielded; see docs/concepts/workflows.md.
 #pragma once
 
 #include <chrono>

@@ -20,9 +20,9 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "process"))
 import manual_page  # noqa: E402
 
 GUIDES = ("docs/tutorials/*.md", "docs/cookbook/*.md", "docs/how-to/*.md",
-          "docs/concepts/workflow-rules.md", "docs/concepts/replay.md")
+          "docs/concepts/replay.md")
 # Of this page, only the blocks in language tabs are checked.
-TABBED = "docs/reference/workflows.md"
+TABBED = "docs/concepts/workflows.md"
 # Of these pages, only the C++ is checked.
 PAGES = ("README.md", "README.zh-CN.md", "docs/reference/cpp.md", "docs/concepts/actors.md")
 EXAMPLES = {"cpp": ["examples/**/*.?pp"], "python": ["examples/**/*.py"],

@@ -1,4 +1,4 @@
-// The examples do what docs/reference/workflows.md says.
+// The examples do what docs/concepts/workflows.md says.
 #include "examples/cookbook/workflow_patterns.hpp"
 
 #include <catch2/catch.hpp>

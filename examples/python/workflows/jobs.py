@@ -1,4 +1,4 @@
-"""The order, the subscription and the batch job of docs/concepts/workflow-rules.md."""
+"""The order, the subscription and the batch job of docs/concepts/workflows.md."""
 
 from dataclasses import dataclass
 from datetime import timedelta

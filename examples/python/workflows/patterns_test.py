@@ -1,4 +1,4 @@
-"""The examples do what docs/reference/workflows.md says."""
+"""The examples do what docs/concepts/workflows.md says."""
 
 from datetime import timedelta
 

@@ -1,4 +1,4 @@
-"""The rules of docs/concepts/workflow-rules.md, for new runs in simulations."""
+"""The rules of docs/concepts/workflows.md, for new runs in simulations."""
 
 import asyncio
 import contextlib

@@ -1,4 +1,4 @@
-// The rules by which a run is stuck, stopped and undone: docs/concepts/workflow-rules.md.
+// The rules by which a run is stuck, stopped and undone: docs/concepts/workflows.md.
 #include <exception>
 #include <stdexcept>
 #include <string>

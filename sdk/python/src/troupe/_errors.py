@@ -132,7 +132,8 @@ class StepFailed(Exception):
 
 class RunCancelled(Exception):
     """The run was cancelled. Raised by every step that is not shielded. A run whose function has
-    received this is undone and fails, whatever the function returns."""
+    received this is undone and fails, whatever the function returns. A loop that catches it is
+    ended after 100 times."""
 
 
 class StepTimeout(TimeoutError):

@@ -22,7 +22,12 @@ export interface CallOptions extends RequestOptions {
 }
 
 export interface StartOptions extends CallOptions {
-  /** Begins a new run if the key's earlier run has ended. */
+  /**
+   * Begins a new run if the key's earlier run has ended. If an unfinished run ends without reading
+   * a signal that came with this option, that signal starts the next run. While an effect of the
+   * old run is pending, the start is rejected with the reason `run_exists`. An unfinished child
+   * keeps its key, which makes the new run stuck.
+   */
   reuseKey?: boolean;
 }
 

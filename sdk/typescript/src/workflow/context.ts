@@ -60,7 +60,8 @@ export interface FunctionStep<T> extends BaseStep<T> {
   within(ms: number): Promise<T extends void ? null : T>;
   /**
    * Ends the retries, and aborts the attempt's `signal`. Awaiting the step still gives its real
-   * outcome. If nothing reads its result, it is undone even if the run completes.
+   * outcome, or StepFailed if it never began. If nothing reads its result, it is undone even if the
+   * run completes.
    */
   cancel(): void;
 }
@@ -74,7 +75,10 @@ export interface Step<T> extends BaseStep<T> {
 export interface RetryOptions {
   /** Further attempts, however they end. Default: no limit. */
   retries?: number;
-  /** The first pause, which doubles each time. Default: 1 s. */
+  /**
+   * The first pause, which doubles each time. Default: 1 s. Outside simulations, each pause varies
+   * by up to half, so that steps which failed together do not return together.
+   */
   retryDelayMinMs?: number;
   /** The longest pause. Default: 10 minutes. */
   retryDelayMaxMs?: number;
@@ -82,7 +86,11 @@ export interface RetryOptions {
   retryPeriodMs?: number;
 }
 
-/** At most `max` attempts with the same `name` and `key` run at once, in the whole app. */
+/**
+ * At most `max` attempts with the same `name` and `key` run at once, in the whole app. Retries get
+ * permits first. An attempt keeps its permit until its code returns, but for at most 10 minutes
+ * after its timeout.
+ */
 export interface Limit {
   name: string;
   max: number;
@@ -91,6 +99,7 @@ export interface Limit {
   /**
    * Makes it a rate: at most `max` attempts begin within any period of this length, which is up
    * to 31 days. For example, `{ name: "mail", max: 100, key: tenant, perMs: 60_000 }`.
+   * Network delays vary, so leave a margin. Changing the period starts a new count.
    */
   perMs?: number;
 }
@@ -137,7 +146,10 @@ export interface OtherRun<W> {
   signal<N extends keyof Signals<W> & string>(name: N, value: Given<Signals<W>[N]>): Step<null>;
   cancel(): Step<null>;
   status(): Step<Status<W>>;
-  /** Waits until it has ended, and fails with its error. */
+  /**
+   * Waits until it has ended, also while it is stuck or restarts, and fails with its error. This
+   * run is stuck if that one is terminated or deleted. Up to 10,000 steps may await one run.
+   */
   result(): Step<OutcomeOut<W>>;
 }
 
@@ -210,7 +222,11 @@ export interface WorkflowContext<W> extends StepStarter {
   ): Promise<{ [N in keyof S]: { name: N; value: Awaited<S[N]> } }[keyof S & string]>;
   /** Runs a function whose steps a cancellation does not affect. */
   shielded<T>(scope: () => T | PromiseLike<T>): Promise<T>;
-  /** Continues with another input and an empty journal. Write `return w.restart(input)`. */
+  /**
+   * Continues with another input and an empty journal. Write `return w.restart(input)`. It first
+   * waits for pending effects and children, and runs the cleanup steps. Outside a shield, a
+   * cancellation during that time undoes the round. Queued signals are kept.
+   */
   restart(input: InputIn<W>): Promise<never>;
 }
 

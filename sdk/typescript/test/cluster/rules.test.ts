@@ -1,4 +1,4 @@
-// The rules of docs/concepts/workflow-rules.md, in the forms that TypeScript gives them.
+// The rules of docs/concepts/workflows.md, in the forms that TypeScript gives them.
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";

@@ -1,4 +1,4 @@
-// The programs of docs/concepts/workflow-rules.md, under cancellations and outages.
+// The programs of docs/concepts/workflows.md, under cancellations and outages.
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";

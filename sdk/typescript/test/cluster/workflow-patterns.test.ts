@@ -1,4 +1,4 @@
-// The examples do what docs/reference/workflows.md says.
+// The examples do what docs/concepts/workflows.md says.
 
 import assert from "node:assert/strict";
 import { test, type TestContext } from "node:test";

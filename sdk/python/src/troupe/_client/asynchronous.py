@@ -102,7 +102,9 @@ def _tenant_path(app: str, tenant: str) -> str:
 
 class AsyncClient:
     """Use it in `async with`, on one event loop. Requests go to the next node after a failure,
-    and are repeated until `timeout`; a command still takes effect at most once."""
+    and are repeated until `timeout`; a command still takes effect at most once. The timeout
+    includes the wait for a sign-in or a token function. If that takes longer, the call fails with
+    "unreachable", and a later call gets the token."""
 
     def __init__(self, *, timeout: timedelta = TIMEOUT, **access: Unpack[Access]) -> None:
         self._use(Connection(access), seconds(timeout, "timeout"))
@@ -528,6 +530,11 @@ class AsyncRun(Generic[P, R]):
         `start` and `start_and_signal` begin a new run if the earlier one has ended.
 
             has_begun = await run.options(reuse_key=True).start(plan="monthly")
+
+        An unfinished run is treated as without the option. If it ends without reading a signal that
+        came with the option, that signal starts the next run. While an effect of the old run is
+        pending, the start is rejected with the reason "run_exists". An unfinished child keeps its
+        key, which makes the new run stuck. To repeat a start yourself, give an `idempotency_key`.
         """
         other = copy.copy(self)
         other._originals = (*self._originals, self)

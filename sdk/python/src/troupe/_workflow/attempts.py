@@ -84,7 +84,10 @@ class Attempt:
             await event.wait()
 
     def publish(self, value: object) -> None:
-        """Sends a value, such as progress, to the run's watchers. It is not stored."""
+        """Sends a value, such as progress, to the run's watchers. It is not stored.
+
+        It may have up to 64 KiB as JSON. Watchers get an event with `data`, `step` and `attempt`.
+        A retry publishes its own values, so start over when `attempt` changes."""
         self._link.publish(value)
 
 

@@ -76,6 +76,9 @@ class Steps:
         The function starts later, may repeat, and is skipped in a replay. So pass data that
         changes as arguments, and return whatever the workflow needs. See also `troupe.attempt`.
 
+        Every attempt gets the arguments and context variables as they are now. The closure, `self`
+        and global variables are not copied, so use those for things such as an HTTP client.
+
         A result that would not come back equal, or that has the reserved key `$troupe.class`, makes
         the run stuck. It may lose an attribute that starts with `_`, as the responses of many
         libraries do; reading that then makes the run stuck, so return its value too. An exception
@@ -84,8 +87,8 @@ class Steps:
 
 
 class RunRef(Generic[R]):
-    """Another run, inside a workflow. Each method starts a step, which fails if there is no such
-    run; only `status` then has an empty phase."""
+    """Another run, inside a workflow. Each method starts a step. If there is no such run,
+    `signal` and `cancel` fail, `status` has an empty phase, and `result` makes this run stuck."""
 
     def __init__(self, w: "Workflow", workflow: WorkflowType[..., R], key: str) -> None:
         self._w, self._workflow, self._key = w, workflow, key
@@ -100,7 +103,11 @@ class RunRef(Generic[R]):
         return self._w.call(self._workflow, self._key, "status")
 
     def result(self) -> Step[R]:
-        """Waits for its end, and raises StepFailed if it has failed."""
+        """Waits for its end, and raises StepFailed if it has failed.
+
+        It keeps waiting while that run is stuck or restarts. This run is stuck if that one is
+        terminated or deleted. Up to 10,000 steps may await one run. Two runs that await each other
+        wait until one is cancelled."""
         return self._w._engine.command(Command("call", RUN_RESULT, self._workflow.name, self._key,
                                                None, (), {}, self._workflow._result))
 
@@ -137,7 +144,8 @@ class Workflow(Steps):
 
     @property
     def now(self) -> datetime:
-        """The time of the last result that the function has consumed, in UTC."""
+        """The time of the last result that the function has consumed, in UTC. Where a stuck run
+        was resumed, it moves to the time of that. Earlier readings keep their values."""
         return from_time_ms(self._engine.now_ms())
 
     @property
@@ -156,7 +164,8 @@ class Workflow(Steps):
         return self._engine.is_replaying()
 
     def set_progress(self, progress: object) -> None:
-        """Stores a value that `status` returns and watchers get, also while no worker runs."""
+        """Stores a value that `status` returns and watchers get, also while no worker runs.
+        It has up to 16 KiB, needs no space in the journal, and outlasts a restart and the end."""
         self._engine.check_not_in_step("set the run's progress; use troupe.attempt().publish")
         workflow = self._engine.workflow
         if workflow._progress is VOID:
@@ -267,7 +276,11 @@ class Workflow(Steps):
         return self._engine.shielded()
 
     def restart(self, *args: Any, **kwargs: Any) -> NoReturn:
-        """Continues from the start of the function, with this input and an empty journal."""
+        """Continues from the start of the function, with this input and an empty journal.
+
+        It first waits for pending effects and children, and runs the cleanup steps. Outside a
+        shield, a cancellation during that time undoes the round. Queued signals are kept. A failure
+        that the function has not received becomes a dead letter."""
         self._engine.restart(args, kwargs)
 
 

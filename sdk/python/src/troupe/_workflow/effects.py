@@ -27,6 +27,13 @@ class Limit:
 
     With `per`, it is a rate instead: at most `max` attempts begin within any period of that
     length, as in `Limit("mail", 100, key=tenant, per=timedelta(minutes=1))`.
+    An attempt counts from when it begins, so no larger burst follows an outage. Network delays
+    vary, so leave a margin. Changing the period starts a new count.
+
+    Retries get permits first, because their keys grow old, and a paused run loses its place.
+    Without `per`, an attempt keeps its permit until its code returns, even after a timeout or
+    `terminate`, and its retry waits that long. A worker gives up on such code at most 10 minutes
+    after its timeout.
     """
 
     name: str
@@ -47,6 +54,15 @@ class Limit:
 
 
 class StepOptions(TypedDict, total=False):
+    """For `Workflow.options`. `timeout` defaults to the workflow's `step_timeout`.
+
+    Each pause before a retry varies at random by up to half, within its bounds, so that steps which
+    failed together do not return together. Simulations have no such jitter.
+
+    An exception of a class in `rejects` ends the retries like a Reject. The wait then raises the
+    listed class, with the message and its plain JSON fields.
+    """
+
     retries: int | None
     retry_delay_min: timedelta
     retry_delay_max: timedelta

@@ -142,7 +142,8 @@ class FunctionStep(Step[T]):
     @abc.abstractmethod
     def cancel(self) -> None:
         """Ends its retries, and signals a running attempt. Awaiting it gives its real outcome.
-        If it may have run and nothing reads its result, it is undone even if the run completes."""
+        If it may have run and nothing reads its result, it is undone even if the run completes.
+        If it never began, awaiting it raises StepFailed."""
 
 
 class Winner(NamedTuple, Generic[T]):

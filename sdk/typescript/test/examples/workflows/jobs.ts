@@ -1,4 +1,4 @@
-// The order, the subscription and the batch job of docs/concepts/workflow-rules.md.
+// The order, the subscription and the batch job of docs/concepts/workflows.md.
 
 import { App, attempt, Reject, StepFailed, StepTimeout, workflow } from "troupe";
 import * as z from "zod";

@@ -1,4 +1,4 @@
-// The examples of `child`, `restart` and `shielded` in docs/reference/workflows.md.
+// Examples of `child`, `restart` and `shielded`; see docs/concepts/workflows.md.
 
 import { App, workflow } from "troupe";
 import * as z from "zod";

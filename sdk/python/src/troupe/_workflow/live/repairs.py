@@ -1,4 +1,4 @@
-"""Names the steps that a repair repeats ("Resuming" in docs/specification/workflows.md)."""
+"""Names the steps that a repair repeats (see steps_to_repeat in run_engine.hpp)."""
 
 from collections.abc import Collection, Iterable, Iterator
 from typing import Any
