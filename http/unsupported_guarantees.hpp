@@ -1,6 +1,9 @@
 // unsupported_guarantees: the parameters and headers with which clients of Troupe, etcd, Consul or
 // Redis ask for a condition or guarantee, and the routes that implement each. Ignoring one would
 // report a success that did not happen. Independent of handlers; Nacos routes are not its concern.
+//
+// Names are compared without case, '-' and '_'. The operations on an app's actors, runs and dead
+// letters reject any unknown parameter, because a mistyped filter would widen a change.
 #pragma once
 
 #include <optional>

@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::string_view withheld_cause = "; only operators can see the cause";
 
-/// The nodes and the SDKs write these, and runs store them: see docs/specification/end-users.md.
+/// The nodes and the SDKs write these, and runs store them: see public_errors.hpp.
 constexpr std::array<std::string_view, 3> exception_phrases{
     "the handler threw", "the validator threw", ") has an unknown outcome"};
 /// The SDKs append a rejection's causes and stack after this.

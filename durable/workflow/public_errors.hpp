@@ -1,6 +1,14 @@
 // public_errors: removes the text of unexpected exceptions from what a shard returns. Such a text
 // is meant for operators, and may quote anything, such as a password. Rejections stay as they are.
 // Independent of who the reader is.
+//
+// Every engine and SDK must put one of these phrases before an exception: "the handler threw: ",
+// "the validator threw: " or ") has an unknown outcome: ". For example,
+//   step 1 (effect save) has an unknown outcome: cannot connect
+// becomes
+//   step 1 (effect save) has an unknown outcome; only operators can see the cause
+// The stack and causes of a rejection follow an empty line and "Details:", and are removed too. The
+// errors of a failed handler, a stuck run and a step's attempt are replaced as a whole.
 #pragma once
 
 #include <string>

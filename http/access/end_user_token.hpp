@@ -1,6 +1,21 @@
 // end_user_token: what an app's backend gives to one of its users: a subject and permissions in one
-// app, signed and stored nowhere (docs/specification/end-users.md). Independent of requests, and of
-// whether the issuer still has those permissions.
+// app, signed and stored nowhere (docs/reference/http.md#tokens-for-end-users). Independent of
+// requests, and of whether the issuer still has those permissions.
+//
+//   token = "troupe-user." base64url(claims) "." base64url(HMAC-SHA-256(key, all before this "."))
+//
+// The claims are JSON:
+//   app, sub, can   the app or the exact name of its tenant's group, the subject, the permissions
+//   exp             the end, in milliseconds since 1970
+//   iss             the issuer
+//   via             the SHA-256 of its service token
+//   rev, acc        otherwise, as in the issuer's own tokens. So the token ends when the password
+//                   changes, the user is deleted, or a restore changes the account.
+//
+// Idempotency keys and lanes belong to the caller, whichever account has issued its token, so they
+// survive a renewal. If an account from an earlier release has a caller's name, that subject gets
+// 403. A tenant's token does not reach a later group of the same name. A node with --auth rejects
+// unsigned tokens.
 #pragma once
 
 #include <cstdint>

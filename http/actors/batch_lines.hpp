@@ -1,5 +1,15 @@
 // batch_lines: reads the calls of a batch and writes their results, each as one line of JSON
-// (docs/specification/batches.md). Independent of how calls run.
+// (docs/reference/http.md#batches). Independent of how calls run.
+//
+// A malformed line or an unknown member fails only its own call. A `path` may have the keys `.` and
+// `..`. Besides `index`, `status` and `body`, which a 202 lacks, a result may have:
+//   cursor, applied, timing   the headers Troupe-Cursor, Preference-Applied and Server-Timing
+//   forwarded                 true in place of the header Troupe-Forwarded
+//   position                  for a command in a lane: [shard, shard count, position]
+//
+// Two lines have no `index`. `{}` is sent when the first stream starts. A response whose parts were
+// written over at least 500 ms ends with one such as {"streamed_ms":740}, by which a client notices
+// a proxy that buffers.
 #pragma once
 
 #include <cstddef>

@@ -1,8 +1,11 @@
 // call_lane: the lane with which an HTTP client makes the attempts of a command take effect once
-// (docs/specification/batches.md#lanes). Independent of how the command is sent.
+// (docs/reference/http.md#lanes). Independent of how the command is sent.
 //
 // The client does not know an actor's shard. So it sends its position in every shard of the app,
 // and the node chooses one. durable/call_lanes.hpp has the client's side of the rules.
+//
+// The node stores the lane under the first 16 bytes of the SHA-256 of SIZE:USERLANE, where SIZE is
+// the length of the user's name.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,14 @@
 // event_feed: a shard's events as a long poll, as server-sent events or as results of a batch. A
 // stream is a loop of polls, so it holds at most one poll's events. Load delays a watch, but does
 // not fail it. Independent of whose events they are.
+//
+// A watch is always linearizable. It stops waiting when its client closes the connection, or only
+// its sending side. It fails with no_leader about 5 s after its node has lost the leader, unless it
+// finds a new one. `wait_ms` is at most 60,000.
+//
+// When a new actor takes a key, `0-0-0` starts at its events, and a cursor that had not reached the
+// last event of the old one has expired. An end user's `0-0-0` also skips the events of an actor
+// that no longer exists, because a page may watch its key before the first call.
 #pragma once
 
 #include <functional>

@@ -1,5 +1,9 @@
 // run_listing: GET /actors/v1/{app}/{type}?runs=list or count, for a workflow. Independent of
 // permissions, which are those of any list of actors.
+//
+// Runs are in the order of their keys, each with `key`, `phase`, `version`, `error`, `started_ms`
+// and `ended_ms`. A count has `version`, `phase` and `count`. `started_after_ms` is inclusive, and
+// `held=true` selects the completed children that a parent may still undo.
 #pragma once
 
 #include <string>

@@ -1,5 +1,9 @@
 // run_wait: holds the query `status` of a workflow's run until the run has ended. It waits in an
 // ordinary poll of the run's events, so steps do not wake it. Independent of the run's engine.
+//
+// It also waits for a run that has not started yet, and returns early if the run is deleted or the
+// node stops. The response has Preference-Applied. The wait counts as a watch, and is not part of
+// `timeout_ms`.
 #pragma once
 
 #include <chrono>

@@ -1,5 +1,5 @@
-// Sends the calls that start together as one request. See docs/specification/batches.md. Its user
-// decides about retries.
+// Sends the calls that start together as one request. See docs/reference/http.md#batches. Its user
+// decides about retries. It treats proxies as sdk/python/src/troupe/_client/batches.py describes.
 
 import { ForeignError, responseError } from "../connection.js";
 import type { TroupeError } from "../errors.js";

@@ -1,5 +1,5 @@
 // Lanes, with which the attempts of a command take effect once without a stored key. See
-// docs/specification/batches.md#lanes.
+// docs/reference/http.md#lanes.
 
 import type { Network } from "./network.js";
 

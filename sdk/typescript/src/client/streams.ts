@@ -1,5 +1,5 @@
 // Carries the watches of a client over one request, which is replaced when they change. See
-// docs/specification/batches.md#watches. It neither retries nor reports errors: a subscription
+// docs/reference/http.md#batches. It neither retries nor reports errors: a subscription
 // just ends, and its watch then polls.
 
 import { Lines, parseLine } from "./batches.js";

@@ -1,6 +1,17 @@
 """Sends the calls that start in one iteration of the event loop as one request.
 
-See docs/specification/batches.md. Its users decide about retries.
+See docs/reference/http.md#batches. Its users decide about retries. A lone call is a batch of one,
+and queries that wait for a run have batches of their own.
+
+Only a node's own error, with `code`, `message` and `retriable`, proves that a request did not run.
+After any other failed response, a command keeps its lane or key. An endpoint may be a proxy:
+
+- If it rejects the route with 4xx or 501, or redirects it, the client forgets its positions. For a
+  minute, calls that cannot have run in a lane use their own route and a key there. The same holds
+  if it fails three times in another way before its first result.
+- If it responds with 413, the client halves the size of its batches.
+- If it delivers a response in less than a quarter of its `streamed_ms`, it buffers. The client then
+  sends batches of one there for a minute.
 """
 
 import asyncio

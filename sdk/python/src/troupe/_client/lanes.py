@@ -1,6 +1,10 @@
 """Lanes, with which the attempts of a command take effect once without a stored key.
 
-See docs/specification/batches.md#lanes.
+See docs/reference/http.md#lanes. A command without the user's key uses a lane, unless its
+timeout exceeds five minutes: a shard might then forget the lane before the last retry.
+
+Two processes that share a lane would get each other's results. So a forked process starts with new
+lanes, and so does a client that has sent no command for a minute.
 """
 
 from collections import OrderedDict

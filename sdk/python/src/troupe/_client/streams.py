@@ -1,7 +1,12 @@
 """Carries the watches of a client over one request, which is replaced when they change.
 
-See docs/specification/batches.md#watches. It neither retries nor reports errors: a subscription
-just ends, and its watch then polls.
+See docs/reference/http.md#batches. It neither retries nor reports errors: a subscription just ends,
+and its watch then polls. That happens after an error, if the stream breaks or delivers nothing for
+13.5 s, or if 256 KiB of its pages wait for its consumer.
+
+A request is replaced only after its first pages have arrived, or 500 ms after its `{}`. If two
+streams in a row do not start with `{}` within 2.5 s, each watch uses its own route at that
+endpoint: for a minute, and twice as long after each further failure.
 """
 
 import asyncio
