@@ -4,6 +4,9 @@
 //
 // A bundle stands for the entries that it covers, and has no further meaning in the protocol. So a
 // commit index, a snapshot or a conflict may lie in its middle, and part_of() then cuts it there.
+// For a bundle of 11 to 14, a follower that has 11 and 12 appends 13 and 14, and keeps what it may
+// have acknowledged. If another leader replaces 13, the log keeps 11 and 12. If the command at 13
+// has crashed the process, the commands are applied one by one until it has been passed.
 //
 // Its data is each command's size in two bytes, big-endian, followed by the command. That is on
 // disk and on the wire: do not change it.

@@ -1,6 +1,12 @@
 // late_apply: decides whether committed entries that no request waits for may stay queued, so that
 // a follower pays the fixed cost of a batch at most twice a second. The first entry after a pause
 // is therefore applied at once. Pure.
+//
+// It is for shards, the key-value store and processors with followers_may_apply_late. A query, a
+// status request, a waiting poll, a new schema, an entry that is no command, and a change of leader
+// make the follower apply at once. Even a local read waits for the collected entries, so applying
+// late makes no result older. It stops waiting if they cannot be applied, or one batch takes over
+// 100 ms.
 #pragma once
 
 #include <chrono>

@@ -1,6 +1,11 @@
 // outage: which nodes are or were absent, since when, which groups lacked a leader because of that,
 // and for how long; see docs/specification/administration.md#outage. A pure function of the nodes'
 // reports, independent of how they are collected and shown. What they do not prove is left empty.
+//
+// The contacts in each node_history give a timeline of who reached whom, and a change of leader
+// counts as a pause only if that timeline explains it. So a node that was paused or has restarted
+// cannot blame the others: it is no witness of that time. Each node reports its own steady clock,
+// and the request relates them.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,8 @@
 // verdict: the health of a cluster, and whether a node can stop. Pure functions of a survey, for
 // the server, troupectl and simulations alike. They take time proportional to the reports.
+//
+// node/health_surveyor.hpp collects the reports. For nodes that cannot report, troupectl fills the
+// same structs from their HTTP routes.
 #pragma once
 
 #include <cstddef>

@@ -7,6 +7,10 @@
 // instead gives messages back and binds the row. Received messages are deleted later, in bulk. It
 // remembers only the receivers that have messages, so idle rows cost it nothing.
 //
+// The node's directory may be behind, so the sender gives up a message or a binding only after a
+// read barrier. Its own reads are local, so a sender that waits for a receiver leaves its group
+// quiescent.
+//
 //   bound    Receivers whose last attempt has failed have a lane of their own, and get one message
 //            at a time. Each lane limits the attempts that began within the last `slow_ms`. An
 //            older one no longer counts, so receivers that are down cannot hold the others' places.

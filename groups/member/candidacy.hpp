@@ -1,5 +1,13 @@
 // candidacy: decides when a replica campaigns before its election timeout, and whether its disk
 // allows it to lead. Independent of the core and the disk, whose states are inputs.
+//
+// A replica that has voted waits for its election timeout, so that a slow disk does not make it
+// disrupt the election.
+//
+// A new group has no leader to wait for, so its preferred voter campaigns as soon as it has loaded.
+// Each other voter sends it a commit_request when it has loaded, and it then repeats its pre-vote
+// request or its append. The usual timers decide if that voter is down, is a copy or has a lowered
+// election priority, and once a replica has a term.
 #pragma once
 
 #include <algorithm>

@@ -1,6 +1,11 @@
 // hosted_processor: makes every call into a processor object for one start of its replica: the
 // batch, its commit and the hooks. It is also the one place that reads the processor's options.
 // Independent of actors, threads and clocks.
+//
+// Every function that adds a processor builds a kind_definition (node/adding_groups.cpp), and each
+// replica gets a group_spec that spawns its processor's actor. A user's actor creates its processor
+// only in its first turn, so the options are not in that spec. This class declares them on the
+// replica's monitored_state, where the group actor and the FSM caller look.
 #pragma once
 
 #include <atomic>

@@ -6,6 +6,11 @@
 // group writes nothing and stays quiesced. If another member has passed that entry, the replica
 // proposes a `compare` entry, at which every member begins a round. A later `compare` entry
 // replaces the state that is being read, so all members end up at the same one.
+//
+// Pinning copies nothing, and applying goes on. The slices bypass the block cache, and let small
+// groups take turns with a large one. A member polls the others for as long as one is reading, so
+// no timeout limits the size of a state. A replica that replays an older comparison finds no hash
+// to compare with, and stops reading.
 #pragma once
 
 #include <functional>

@@ -1,5 +1,10 @@
 // next_hop: where the forwarder sends a request, and what it does after an error. Pure functions,
 // independent of actors, clocks and of what requests mean.
+//
+// A replica that is cut off from its leader soon forgets it. A placed group's requests then go to
+// the other holders. For a fixed group, the forwarder uses a relay once the replica has had no
+// leader for an election timeout while a link is down. A relay does not repeat a write, so a
+// request takes at most two hops.
 #pragma once
 
 #include <algorithm>

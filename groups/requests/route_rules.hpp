@@ -18,6 +18,10 @@
 //
 // A fixed group is served whenever the node has it, so its queries never leave the node. Callers
 // use them to bring the local replica up to date.
+//
+// A starting node accepts clients and peers before its program has added its groups. Until
+// finish_adding(), they get no_leader for a group that the directory lists, and for one of a kind
+// that the node does not know yet. A watch therefore tries again, where unknown_group would end it.
 #pragma once
 
 #include <chrono>

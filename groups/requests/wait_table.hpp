@@ -6,6 +6,10 @@
 // is the new wait's own account, its groups are compared in the same way. Without accounts, all
 // waits have the same one. A new wait that nothing gives way to is rejected.
 //
+// The query itself is elsewhere: at the FSM caller for `after`, at the shard's gate for a poll, and
+// at the peer link if it was forwarded. Its holder drops it when the table ends the wait. The link
+// does so within 50 ms, and sends `#cancel` to the other node.
+//
 //   bound    bytes_max in all; connection_waits_max of one connection; forwarded_waits_max on any
 //            one other node
 #pragma once

@@ -8,6 +8,11 @@
 // slow link needs no queue besides the records themselves, and each response proves that both
 // directions work.
 //
+// Each response has the instance count. On a mismatch the receiver requests a full sync, as it does
+// after missing the ten minutes for which removals are kept. Before its next request, a node pauses
+// 1 ms for each service that had changed, and at most 20 ms. So single changes arrive at once, and
+// a busy owner sends batches.
+//
 // An address is listed once, however many nodes publish it: the latest registration wins on all
 // nodes. A deregistration names the registration that it ends, so it spares a later one however
 // long it is in transit.
