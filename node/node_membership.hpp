@@ -6,6 +6,10 @@
 // on any thread. Repeat the call after change_pending, whose message says what is awaited, and
 // after no_leader, read_timed_out or outcome_unknown. Other errors: invalid_argument, refused.
 // Removing or replacing a node is refused while that needs a move and placement is paused.
+//
+// Only the directory's configuration adds a node to the peer table or keeps it there, because a
+// placed group's may be long out of date. Until the directory has taken over, that of any group
+// does.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,25 @@
 // node_protection: keeps a node from serving without a protection that it or its cluster has had,
 // and decides when its peers must prove the identity secret. Nothing is replicated: a node with
 // data relies on a record in its directory, and one without on the demands of its peers. See
-// docs/internals/founding.md#protection. Thread-safe; independent of sockets and of HTTP.
+// docs/internals/membership.md#protection. Thread-safe; independent of sockets and of HTTP.
+//
+// Both ends of a connection require the proof, because both send data. A node with --auth starts to
+// require it:
+// - at once if it starts empty, has no record yet, or has no other member, because nothing shows
+//   that the cluster has been open;
+// - if it has recorded a start without --auth, once a majority of the members has proved the secret
+//   to it and the others are down, because they get the secret one at a time. A member counts as
+//   down only once an attempt to connect has failed, so one that is merely slow is not locked out.
+//
+// An empty node exits when a peer rejects it for a missing protection. One with a cluster ID exits
+// only once half of the directory's voters do, so a node that is protected too early cannot stop a
+// majority. Below feature level 8, a peer that greets like 0.6.0 is exempt, because the cluster may
+// still roll back.
+//
+// A node with --auth=false clears its record and requires nothing, but still proves a secret that
+// it has. That is how a cluster turns authentication off node by node. The record holds no secret,
+// so new secrets need no further step. A rescue keeps the record. A backup does not contain it:
+// restored data has the protection of the cluster that receives it.
 #pragma once
 
 #include <atomic>

@@ -2,6 +2,14 @@
 // applies cluster/placement/reconcile.hpp: it finds out which members respond, lets a leader that
 // is to leave hand over first, reports to the directory when the group has converged, and decides
 // when to look again. Independent of how a step is carried out. docs/internals/placement.md.
+//
+// It sets a timer only while a step is pending, so idle groups stay quiescent. It rejects direct
+// membership changes, which it would only undo. While every node holds every group, placement is
+// paused or a restore holds the group, it leaves a converged group alone, and lets members change
+// between voter and learner.
+//
+// The leader also activates the version that the directory has made active for its app, up to the
+// group's pin. Every member must have registered that version, but need not be up.
 #pragma once
 
 #include <atomic>

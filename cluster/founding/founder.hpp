@@ -13,6 +13,12 @@
 // leader commits an entry, for which a majority is enough. Without an anchor, each member confirms
 // durably, and the group is founded once all have. Both are Paxos with the electorate as the
 // ballot: a value that an earlier electorate may have chosen is always carried over.
+//
+// Groups that a program adds in quick succession share one round or entry, so a new cluster founds
+// the directory with its first groups. Until its group is founded, a node reports `not_founded` but
+// stays ready, so that a rollout can continue. A stand-in ends with its process, and the node
+// applies the log once its program has the processor. A skipped node that has never connected holds
+// back neither later foundings nor the feature level.
 #pragma once
 
 #include <cstdint>

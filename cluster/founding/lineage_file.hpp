@@ -1,4 +1,7 @@
 // lineage_file: stores this node's cluster ID across restarts.
+//
+// Each group commits a random number once, its *lineage*. The cluster ID is that of the group with
+// the smallest ID, which is the directory once it exists.
 #pragma once
 
 #include <string>

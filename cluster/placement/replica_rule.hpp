@@ -1,6 +1,10 @@
 // replica_rule: whether a node creates, keeps, reports or deletes its replica of one group. The
 // node performs the action and asks again; after a crash it continues from what is on disk.
 // Independent of how replicas are stored and started.
+//
+// A node starts the replicas that have entries without a quorum of the directory. It creates or
+// starts one only if its program registers the app with the same shard count. A replica that the
+// directory does not account for keeps running, unless its name belongs to a newer group.
 #pragma once
 
 #include <cstdint>

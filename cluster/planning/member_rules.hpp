@@ -1,6 +1,15 @@
 // member_rules: the next step of an operator's change of members while every node holds every
 // group, and the promotions that the planner makes later. Pure, and without stored progress: the
 // caller takes the step and asks again. Independent of addresses and of who asks.
+//
+// A change is refused if any group would have no responding majority, or no node that runs it. A
+// node without any role stays a learner of the directory, so that the groups can still reach it,
+// until every group that runs has dropped it. No replica is deleted, because the node may be added
+// again with its data.
+//
+// If a role that is pinned in every fixed group becomes the cluster's and takes a vote, the cluster
+// also gets the voters of all fixed groups. So it does not shrink when those get different new
+// ones.
 #pragma once
 
 #include <functional>

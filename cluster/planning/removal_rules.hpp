@@ -1,6 +1,29 @@
 // removal_rules: what a group's channels need before the directory may remove the group. Otherwise
 // it could take a transfer, pass it on and vanish before the sender knows, which would then refund
 // the transfer too. Pure. See docs/internals/placement.md.
+//
+// A group that has channels is never removed for being faulty: its queued messages would be lost,
+// and its senders would get back messages that it has applied. Repair it first. Settling needs no
+// useful work from the processor, so skip the entry that stops it, or let the factory return any
+// processor for that name. If a group does not respond, the node asks its voters:
+//
+//   voters                                                    it is removed without settling
+//   one has a channel, even in a state whose factory fails    never
+//   all are halted, suspended, stuck or without a processor   at once
+//   only a minority is sound, and one of those has applied    at once
+//   its whole log
+//   any other                                                 after 5 election timeouts
+//
+// A fixed group and a whole kind are removed only once no program has their processor, so they are
+// not settled. Removing a kind counts as a removal for messages, and so does adopting a group after
+// a rescue, whose lost entries may include one.
+//
+// `restore --replace` settles a tenant like any other, but gives up after 5 election timeouts
+// without progress and logs a warning. The groups that it waits for may be broken, or frozen by its
+// own earlier attempt. That loses nothing among the restored groups, which discard what they have
+// exchanged with that tenant. A group outside the restore can miss a message from it, or get back
+// one that it had applied. Waiting longer would not make such a group consistent, because the
+// restore discards the tenant's data in any case.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,17 @@
 // shard_readiness: which replicas a node's readiness depends on, now that a node holds only some
 // shards. Independent of how replicas are asked. See docs/internals/placement.md. Never blocks.
+//
+// A placed group without a leader counts only for its first five election timeouts on the node. A
+// kind's group counts only if the node had a replica of it at its start, or every creation would
+// make the node unready for a moment. The directory counts once placement is enabled, or if the
+// node has kinds and no other group counts.
+//
+//   an app                                  the node is
+//   can be created, but does not exist yet  not ready
+//   exists with another shard count         not ready
+//   waits for other nodes                   ready, so that the rollout reaches those nodes
+//   is missing from the node's program      ready, so that a rollout can remove the app; its HTTP
+//                                           requests get the retriable no_leader
 #pragma once
 
 #include <set>

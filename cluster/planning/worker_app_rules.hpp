@@ -1,5 +1,16 @@
 // worker_app_rules: whether a registration creates a worker app, and which worker apps a node runs.
 // Pure: independent of when the directory is read. See docs/internals/placement.md.
+//
+// A node that runs worker apps can take any of their shards. Schemas and versions are in the
+// shards, so the directory's version is always 1. A replica runs only for an app with its own
+// registration. After a removal, a worker that starts without a registration creates an empty app
+// with new IDs. A node that is cut off from the directory keeps serving the old app until it
+// reaches it again.
+//
+// Worker apps and programs share their names. A name that any node declares cannot be registered,
+// even if that node is down. A program that later adds the name gets an error if its node already
+// has the worker app. Otherwise the node is not ready, and exits with code 3 once a linearizable
+// read confirms the conflict.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,10 @@
 // quota_rule: which commands a leader accepts under its group's quota. Pure: independent of actors,
-// clocks and how the size is measured. See docs/internals/placement.md#quotas.
+// clocks and how the size is measured.
+//
+// The leader reads the quota from its node's view of the directory, and checks commands before the
+// log. So the decision need not be deterministic, and nothing about it is replicated. A node that
+// is cut off from the directory enforces the quota that it last saw. A rate is only a maximum: the
+// node's tenant_pace may be lower.
 //
 // Size. A group that has reached its limit rejects commands. Below it, a command waits while those
 // in flight could take the group there, because only applying them shows whether they do. So the

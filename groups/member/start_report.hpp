@@ -5,6 +5,9 @@
 //
 // After a rescue, the shard may take the place of one that was lost with all its replicas. So its
 // log then starts with a leap (raft/rescue.hpp), and only an entry after that is reported.
+//
+// The report's response counts as the record too, because a broken link can keep the leader's own
+// copy of the directory behind.
 #pragma once
 
 #include <tuple>

@@ -5,6 +5,11 @@
 // its reachable peers for their claims, and accepts Raft messages from the process only if no peer
 // claims another. As each node claims before it asks, at least one of two competing nodes sees the
 // other's claim. If they still differ, e.g. after a partition, the lower node id prevails.
+//
+// A node waits up to one election timeout for a connected peer, and a fifth of that for one that
+// has not completed a handshake. A process that is already accepted wins, and the other is rejected
+// while it runs. A node checks again after each restart, disconnection or election timeout without
+// traffic.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,10 @@
 // move_limits: how many moves may run, and when. `apply` enforces these limits, and the planner
 // follows them so that its proposals are accepted. Independent of load and of node reports.
+//
+// A kind's group below 1 MiB copies hardly anything, so it has higher limits. The planner marks
+// such a move, because `apply` knows no sizes. A group *cools down* after it was balanced or moved
+// by an operator, and is not balanced meanwhile. Moving a misplaced replica counts as a repair, so
+// it waits neither for a cooldown nor for a node that is down.
 #pragma once
 
 #include <cstdint>
@@ -52,6 +57,8 @@ node_list without_given_up(const directory& state, const node_list& voters);
 /// Whether this is the group of a processor that no running node has, and a minority of its voters
 /// is given up. Without a leader it cannot drop them, and its data can be erased only once they
 /// have left the cluster. So only its record drops them, and still protects the other voters.
+/// Each drop keeps a majority of the record, not of the group's real voters. So if three of five
+/// are dropped in turn, the group needs a rescue when its processor returns.
 bool is_abandoned(const directory& state, const group_record& group);
 
 /// Such a group cannot afford to lose a voter, so it grows as a repair.

@@ -1,5 +1,15 @@
 // field_rules: the field lists and rules that entries, rows and reports share; see
 // codec/fields.hpp. Only for the sources of this folder.
+//
+// Values are msgpack; brackets are arrays, and braces are maps with ascending keys. An optional
+// value, marked ?, is an array of zero or one elements. Enumerations are numbered from 0 in the
+// order of their declaration. tests/cluster/placement/format_test.cpp pins the bytes.
+//
+//   position      = [term, index]
+//   configuration = [[voter…], [learner…], [outgoing…], [next learner…], auto_leave]
+//   description   = storage_id, zone, weight, {name: [first version, last version]},
+//                   {app: shard count}
+//   app           = [name, shard count, active version], with the registration of a worker app
 #pragma once
 
 #include <cstddef>

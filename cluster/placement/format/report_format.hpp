@@ -1,5 +1,15 @@
-// report_format: the encoding of one node's report. Independent of how it is collected. See
-// docs/internals/placement.md.
+// report_format: the encoding of one node's report, which is its response to the part `#report`.
+// Independent of how it is collected. field_rules.hpp has the notation.
+//
+//   report = [disk bytes, free bytes, [unreachable node…], election priority,
+//             [id of a replica with a problem…], [led group…], wishes]
+//   led group = [id, term, bytes, configuration, [caught-up node…]]
+//   wishes = milliseconds until it wants its share?,
+//            [id of a group that it leads only by election…]
+//
+// The wishes are left out if there are none. The request is empty, or has letters, which 0.6.0
+// ignores: `w` asks for the wishes, `b` for nothing else, and `s` says that the node has its share
+// of the leaders.
 #pragma once
 
 #include <string>

@@ -1,5 +1,31 @@
-// rows: the directory as keys and values, one row per record. Independent of the store. See
-// docs/internals/placement.md.
+// rows: the directory as keys and values, one row per record. Independent of the store.
+//
+// A key starts with its row_kind, and an id in a key is a big-endian u64. An entry writes `c` and
+// the rows that it changes, and any query returns `c`. field_rules.hpp has the notation.
+//
+//   a name  app
+//   c       [term, index, time_ms] of the last entry that was not rejected
+//   e name  [{type: since_ms}]
+//   h name  [number, phase, [[id, configuration, hash]…], {node: storage_id}, [awaited node…],
+//            reason]
+//   k       [node, [id…], number], without groups once the hold has ended
+//   l       [time_ms] of the end of the last move for load
+//   m       configuration, while every node holds every group
+//   n id    [description, down since?, is draining]
+//   o       [[[id or 0, joining node]…], generation that stays joint, its group or 0], from the
+//           take-over until placement is enabled
+//   p id    [name, app name, initial voters {node: storage_id}, initial learners likewise,
+//            desired configuration, generation, is converged, [settled voter…],
+//            [possible voter…], [reason, [node…], started_ms]?, cooldown since?,
+//            [leaving node…], retiring {node: [generation, position]}, tail]; group_tail_rule
+//            in rows.cpp has the tail
+//   q id    [size_max?, write_rate_max?]
+//   r id    the generation at which a shard, or a kind's group of an earlier era, was removed
+//   s       [mode, replicas, repair_after_ms, time of the last growth?]
+//   u name  [size_max?, write_rate_max?]
+//   w       {era: generation} of the last removal of a kind's group
+//   x id    [name, [awaited node…], how many of them may remain]
+//   z name  [replicas, [zone…], one per zone]
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,17 @@
 // app_plan: which apps the directory should create, and which versions it should activate, given
 // what the nodes declare. Independent of node reports, clocks and the choice of voters.
+//
+// An app gets the highest version that its *hosts* share. If only some of them declare it, it is
+// created after a wait, which starts again whenever another node declares it:
+//
+//   placement  hosts                             the app is created
+//   disabled   the cluster's voters              3 election timeouts after a majority has
+//   running    the nodes that are up and not     30 election timeouts after a majority of
+//              draining                          --replicas has
+//   paused     none                              not until placement resumes
+//
+// A node that declares another shard count gets no replica, and the planner logs that. A program
+// with shards_max declares the count that the app has, if it allows it.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,9 @@
 // stages: the parts of make_plan(), in order of priority. Each adds to the plan and books its moves
 // in the table, so later stages see them. Independent of node health, which is settled before.
+//
+// Leaders are balanced among the voters with the highest election priority, which can undo an
+// operator's transfer. If the load rests just below the threshold for balancing, a small change in
+// size can still start one late move.
 #pragma once
 
 #include <cstdint>

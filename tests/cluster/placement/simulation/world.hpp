@@ -1,6 +1,13 @@
 // world: a cluster in virtual time that runs the real directory, planner, reconcile step and
 // replica rule. Raft is modelled: a group is one log with a leader, and a replica is the index that
 // it holds. Independent of Catch; tests/simulation/ checks Raft itself.
+//
+// It injects crashes, full disks, stale directories, lost reports and random proposals. It checks
+// that a group has one initial configuration, that no replica is deleted without a newer order,
+// that moves stay within the limits, and that the placement converges and then rests. Planted bugs
+// show that these checks can fail. The program cluster_placement_tests runs 40 seeds and the
+// scenarios, and with "[long]" 960 more seeds. "25 nodes*" prints moves, planner time and
+// background messages.
 #pragma once
 
 #include <cstdint>
