@@ -3,6 +3,11 @@
 // groups. Independent of HTTP and of the backup file. See docs/internals/backup.md.
 //
 // Thread-safe. All functions block. A view lives on the nodes that hold its shards.
+//
+// An app that no node registers cannot be held. Neither can one with a shard that stays without a
+// leader or a healthy replica. Each shard is then pinned on the replica that has applied the most,
+// and one without any is saved empty. The client takes no part in a hold, so killing it holds
+// nothing up.
 #pragma once
 
 #include <chrono>

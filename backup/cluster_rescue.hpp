@@ -2,6 +2,10 @@
 // which survivor of any other group is the best. See docs/internals/backup.md.
 //
 // Thread-safe. All functions block, and may be repeated.
+//
+// Placement stays paused while a group has no survivor, or the directory does not know one. The
+// planner would otherwise create another group under that name, and the first could no longer be
+// adopted.
 #pragma once
 
 #include <map>

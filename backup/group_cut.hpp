@@ -2,6 +2,11 @@
 // nor repeats one. Independent of how they are listed, read and sent. See docs/internals/backup.md.
 //
 // Not thread-safe. All functions block.
+//
+// The pause is renewed as the saver goes, and lapses after 10 s. A group of a cut cannot be pinned
+// again alone. So if a holder is lost, or another node continues the backup, the saver begins
+// again, and after the third lost cut it goes on without one and warns. A cluster without channels
+// needs no cut, and neither does a selection of one group.
 #pragma once
 
 #include <chrono>

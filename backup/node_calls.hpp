@@ -2,6 +2,18 @@
 // handlers may block. Independent of what they ask. See docs/internals/backup.md.
 //
 // Thread-safe. Bound: 64 requests, running or waiting; beyond it a request fails with overloaded.
+//
+// The request's field `ask` names the operation. On the wire: do not change.
+//
+//   #views    applied, pin, pin_as_it_is, first_parts, part, channels, keep, drop; from level 8
+//             uses_channels and channel_pages. `applied` with `stored` lists the node's `fixed`
+//             groups, and those that are `unknown` to its directory; 0.6.0 lists none
+//   #restore  busy, check, begin, take, commit, progress; from level 8 restored and current.
+//             `check` and `begin` have the backup's `origin` unless data may be replaced
+//   #rescue   directory, replicas, groups. 0.6.0 does not name the directory's `lost` nodes
+//   #reshard  describe (app, shards), which returns has_app, allows, usable_bytes, read_bytes and
+//             sizes; rows (id, number, bytes, prefix_bytes, then a key prefix and the first key),
+//             which returns has_more, then keys and values as msgpack `bin`
 #pragma once
 
 #include <chrono>

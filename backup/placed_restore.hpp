@@ -3,6 +3,16 @@
 // Also restores the groups that are sent to this node. Independent of HTTP.
 //
 // Thread-safe. All functions block.
+//
+// Each voter restores its groups, its *share*, like a backup of its own. If it is lost, the restore
+// goes on without it and reports those groups as failed. A node accepts no backup while another one
+// that it reaches is restoring.
+//
+// A hold must not keep groups from being repaired for ever, so the planner ignores it while its
+// node is lost. Each hold has the next number. A node that returns and finds a later hold ends its
+// own restore, because that could overwrite the later one and the writes since. The operator must
+// then repeat it for the groups that the later one did not have. `troupectl placement resume` also
+// ends a hold, but a restore that is still running takes it again.
 #pragma once
 
 #include <atomic>

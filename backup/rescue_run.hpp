@@ -1,6 +1,11 @@
 // rescue_run: one rescue of a cluster, from a surviving node. Surveys the survivors that this node
 // reaches, takes the step that backup/rules/rescue_steps.hpp derives from that, and surveys again.
 // Independent of HTTP and of prompts. Blocks; use it from one thread.
+//
+// `troupectl rescue` gets a plan that names the lost nodes, and sends back its hash. The node keeps
+// no plan: it makes one again, and goes on only if the hashes are equal. A node cannot tell a lost
+// peer from one that is cut off, but the operator's endpoints may reach both sides. So troupectl
+// also compares their views of the directory.
 #pragma once
 
 #include <chrono>

@@ -2,6 +2,11 @@
 // finished. Independent of how shards record that. See docs/internals/backup.md.
 //
 // All functions block.
+//
+// The mark also carries the pauses in force across the replacement, so no entry can run between the
+// two. An app's only shard, or a tenant, is marked only if it has a pause or an unfinished mark,
+// because marking needs a shard that applies entries. The marks of an app with a shard that has
+// failed stay until a later restore finishes.
 #pragma once
 
 #include <cstdint>

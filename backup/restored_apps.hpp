@@ -2,6 +2,11 @@
 // Independent of their data. See docs/internals/backup.md.
 //
 // All functions block.
+//
+// The node registers them only once it has verified the whole file, as a worker would but without a
+// schema. If it fails after that, empty apps remain, and the restore can be repeated. An app with
+// tenants is registered with its home group. Every home group of one name is the same tenant, so
+// the new one takes the saved state.
 #pragma once
 
 #include <functional>

@@ -1,5 +1,11 @@
 // restored_channels: keeps the groups of a restore from exchanging messages until all have their
 // new states. Independent of how those are made. See docs/internals/backup.md.
+//
+// States are frozen if the backup has channels, or data may be replaced. Any other restore needs no
+// freeze: a group that receives a message before its turn has data, and keeps it. The freeze is a
+// cluster record, so the state has the backup's hash. It has the restored index, so a node that
+// returns cannot thaw a later restore. A group that does not take its thaw within 30 s is reported
+// as failed, and does not keep the others frozen.
 #pragma once
 
 #include <functional>

@@ -3,6 +3,12 @@
 // Independent of their data. See docs/internals/backup.md.
 //
 // All functions block.
+//
+// Before it creates groups, the node removes other tenants of the saved names, which revokes their
+// permissions. If it fails in between, the name is free until the restore is repeated. Without
+// `replace` it only revokes, because a removal could discard a write. Both happen before any state
+// is replaced, so they never touch accounts that the same restore brings. A group that a rescue
+// recreates stays the same tenant, but no longer counts as a copy.
 #pragma once
 
 #include <functional>

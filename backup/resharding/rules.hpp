@@ -1,5 +1,17 @@
 // rules: what a node does next for a resharding, and what that costs it. Pure. See
 // docs/internals/resharding.md.
+//
+// Each new shard gets the members of the old shard that has its first slot. A node that is added,
+// removed or replaced meanwhile cancels the attempt. So does a rescue of the directory, because a
+// lost entry may already have done so, and so does recreating an old shard. If the rescued
+// directory has forgotten the attempt, `--cancel` thaws the shards.
+//
+// Just after a switch, a survivor may have a new shard's state but no replica, which needs the
+// directory's quorum. A rescue then lists that shard as lost, but does not recreate it. Repeat the
+// rescue: the directory has its quorum by then.
+//
+// tests/backup/resharding_simulation_test.cpp simulates crashes, and lost, repeated and late
+// commands.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,12 @@
 // shard_builder: builds the first states of a node's new shards from the frozen old ones, and
 // installs them under ids that have no replica yet. Independent of other nodes and of the
 // directory.
+//
+// When the count rises, each new shard takes its bulk rows (durable/reshard/bulk_rows.hpp) from one
+// old shard, which is on the same node and has them in key order. They go straight into table
+// files, so the build reads and writes them once, and sends none. The other rows pass through a
+// temporary database. When the count falls, all rows do. The build holds 24 bytes in memory for
+// each actor with tables in one old shard.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,18 @@
 // fence: decides whether this node is the stale side of a rejected connection, because a rescue has
 // given it up. A fenced node stops serving and keeps its data. Pure; docs/internals/backup.md.
+//
+// The receiver of a notice is fenced only if all of this holds:
+// - The notice is the response to its own hello. That excludes a clone, or an unknown peer at
+//   another address.
+// - It names this node's storage ID, and the cluster IDs do not differ. That excludes a
+//   replacement, another cluster, and one that was restored from a backup.
+// - The sender and the rescuer are members here, with the same storage IDs. That excludes a side
+//   that has removed or replaced the rescuer.
+// - No rescue on this node has given up the rescuer. That excludes two rescued sides.
+// - The rescuer does not accept this node's link. That excludes an outdated notice.
+//
+// A fenced node stores the notice and rejects every peer. Its replicas load their state, and report
+// the problem `conflict`. A rescuer whose own data directory is a copy records no notice.
 #pragma once
 
 #include "codec/membership.hpp"

@@ -2,6 +2,11 @@
 // then keeps them, because going back would revive passwords, users and permissions that have
 // ended. Independent of commands and of backup files.
 //
+// The first user's salted hash gives the history an ID. Backups have it, so it also protects a
+// cluster that was restored from another's backup, and lets a standby follow newer backups until
+// its own accounts change. Accounts from before level 8 have no ID. They descend from a backup that
+// has each of their passwords that was set before it.
+//
 // On disk: do not change.
 //   "a"  → the history's ID and the index of its last change, each 8 bytes big-endian, from
 //          level 8. Backups have it, so a restored cluster continues the saved one's history.
