@@ -8,6 +8,12 @@
 //
 // If the app has a group for each tenant, a node reports all separators in place of the count.
 //
+// A client first assumes one shard, whose group has the app's name. After unknown_group, or
+// invalid_argument from one of several shards, it asks for the count, and resends if that differs.
+// It learns a type's separator from the first rejection by a wrong shard. If a lost attempt may
+// have run under the old count, a call without an idempotency key only asks for the reply in its
+// lane, and ends with outcome_unknown if the new shard has none.
+//
 //   bound   tenants_max, above which a tenant is forgotten. Its next call takes one more round
 //   trip.
 #pragma once

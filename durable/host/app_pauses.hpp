@@ -1,6 +1,11 @@
 // app_pauses: the directory's record of what is paused in all tenants of an app, from which a new
 // tenant gets its pauses. Independent of how the existing ones get them. Thread-safe and
 // non-blocking. See docs/internals/actor-host.md.
+//
+// A new tenant's gate adds the recorded pauses to its first `declare`, before which it runs
+// nothing. The gate's view of the directory must have the tenant, so it also has every earlier
+// change. Any later change reaches the tenant as a command, which fails until the schema is stored.
+// So an old view cannot undo a change that has succeeded.
 #pragma once
 
 #include <optional>

@@ -1,6 +1,9 @@
 // effect_pool: the threads on which an app's effect handlers run and may block, and which of them
 // are overdue. Independent of what they do, and of which shards this node leads. Thread-safe.
 //
+// A deposed leader lets its attempts finish, and they keep their slots. node::stop() waits for
+// them; troupe::server exits without them after 4 s.
+//
 //   bound   each job holds one of slots(), and gets a thread at once; threads start on demand
 #pragma once
 

@@ -2,6 +2,13 @@
 // stamps commands and holds polls, and its loop runs the driver while this node leads. Independent
 // of what the group's state holds: a shard of an app (app_replica.hpp) or the key-value store. See
 // docs/internals/actor-host.md.
+//
+// Requests of other nodes and of the program itself are trusted. A shard rejects sessions.
+//
+// A commit wakes the driver only if it adds work for it, so an ordinary call costs it no turn. The
+// driver reads new messages and effects with a local query, as it must after a failover or a failed
+// attempt, so there is one path for all three. It sets a timer only for the next 2 s; the node's
+// tick wakes it when later work comes that close.
 #pragma once
 
 #include <atomic>

@@ -1,6 +1,10 @@
 // tenant_app: the hosted_app of an app with a group for each tenant. To the rest of the node, such
 // an app is a kind. It keeps nothing for a tenant but its local replica, and visits all of those
 // only for a report. Independent of how groups are created, placed and removed.
+//
+// A creation waits for the schema, because a call fails until that is stored. After a restart every
+// replica is loaded in turn, so a tenant's timers fire without a call. A report is never made on an
+// I/O thread. It has the tenants' total, and the 64 that need most attention.
 #pragma once
 
 #include <memory>

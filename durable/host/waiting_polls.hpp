@@ -2,6 +2,15 @@
 // over. A poll keeps no events: it repeats its query. Reads no clock itself, and is independent of
 // who sent the polls. Thread-safe.
 //
+// Every repetition is linearizable, because a cursor does not show whether a replica is current.
+// For example, a restored state keeps the backup's cursor until its first write. A replica that the
+// restore has not reached would accept that cursor too, and return discarded events.
+//
+// A node that does not serve the shard forwards the poll, which then waits on both nodes. Cursors
+// are the same on every replica, so the next poll can continue elsewhere. Followers learn of a
+// commit with the next entries, or after 20% of a heartbeat interval, so a poll there may wake that
+// much later. A poll ends a second before its request times out.
+//
 //   bound   that of the node's wait_table; queries_max polls have a query in flight, the others
 //   wait
 #pragma once

@@ -6,6 +6,15 @@
 //
 // Thread-safe. Callbacks run on any thread, and must not block.
 //
+// Only the schema says whether a call is a query, and so which permission it needs. The HTTP server
+// therefore admits any signed-in user, and checks the permission against the schema with which it
+// sends the call. JSON is converted only on the worker's node, with the schema of its registration.
+// A node that does not know a registration fetches it from its peers, and checks it as if the
+// worker had sent it.
+//
+// A read of tables that a replica cannot serve for its stamp is repeated linearizably, because the
+// replica may be behind.
+//
 //   blocks   no; it runs on a loop_actor
 //   bound    registrations_max, of which the oldest is dropped; otherwise those of its parts
 #pragma once

@@ -17,6 +17,15 @@
 //   5. Only expire() visits every worker, ten times a second.
 //   6. Nothing visits a tenant that *rests*: it has no work, until a commit brings some.
 //
+// A node that starts to lead a shard first ends all its waiting takes. One of them may be from the
+// former leader's node, and a turn that was sent there would be lost until its lease ended. The
+// relays that are alive ask again.
+//
+// Work that the same workers may take has one *audience*, such as the queries of a type, or its
+// runs of one version. A turn reserves its place while it is read. Shards take turns to read, and
+// one that takes over 100 ms loses its reservations. Queries and the turns of a worker's own runs
+// never wait for a place.
+//
 //   bound   workers_max workers, each with one take that waits; queries_max queries; see also
 //           the two schedules. Further workers and queries get `overloaded`.
 #pragma once

@@ -2,6 +2,11 @@
 // their turns, renews their leases and proposes their results. Inputs go in and take_output()
 // returns what to do. Independent of JSON, clocks, threads and the network. Not thread-safe.
 //
+// It proposes an exchange's results as one turn_done for each shard, or several if they would come
+// near what one entry may write. It renews the leases until the commit ends them, and returns the
+// turns if the proposal fails. With tenants it cannot know how many leaders there are, so it sends
+// a worker to another node only if it reaches none.
+//
 //   bound   workers_max workers, each with one take per node and one exchange that waits; further
 //           workers get `overloaded`, and so do results beyond committing_bytes_max
 #pragma once

@@ -6,6 +6,9 @@
 // differ. So a node that has missed an activation cannot undo it. Only a new version makes this
 // class visit all tenants.
 //
+// The home group's version is read when a tenant differs, as a new one does, when the home group's
+// leader reports a change, and every 5 s.
+//
 //   bound   one read, and declares_max commands in flight
 #pragma once
 

@@ -5,6 +5,15 @@
 // restarts. A step's result that does not fit is kept, and after `resume` the code can read it and
 // then return or restart. A call whose handler threw fails such a run, and a shielded child makes
 // it stuck. Its rejected steps are never undone, and a repair ignores `at_most_once`.
+//
+// A handler that receives a result must not fail, or the result would become a dead letter. So it
+// catches every exception of the workflow, and a result that does not fit goes to the actor's table
+// `troupe_results`. A pass that has started 256 KiB of steps ends, and the run's timer continues
+// it. In C++ an effect's row holds its permit, because an effect may outlive its journal.
+//
+// `resume` sends `troupe_start_child` with its request's ID to each pending child. That starts
+// nothing: a finished child sends its outcome again, and any other run than the child, or none,
+// sends an error.
 #pragma once
 
 #include "durable/workflow/replay.hpp"

@@ -4,6 +4,10 @@
 // calls std::terminate. Either would stop all replicas of its shard. An escape jumps out without
 // unwinding, so the function's local variables are never destroyed, and their memory is lost. The
 // caller must therefore not escape regularly, and must own nothing in the frames that it skips.
+//
+// A run that has escaped is stuck, and is not replayed until `resume`. The jump out of a destructor
+// needs Troupe's terminate handler, so a program that sets its own after its first pass turns it
+// off.
 #pragma once
 
 #include <cstdint>

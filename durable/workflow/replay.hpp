@@ -1,6 +1,19 @@
 // replay: one pass of a workflow's function over its journal. It returns the recorded results,
 // starts the steps that are new, and ends at the first wait without a result. Independent of why
 // the pass runs.
+//
+// Starting a step throws nothing, because a destructor may be the caller. A new step that starts
+// while an exception unwinds the stack is held until the next other step, the next wait or the end
+// of the pass. If the pass ends stuck first, the step is dropped.
+//
+// A cancellation also wins a wait if it arrived before the last consumed result, because it was
+// pending when the wait began. A step is refused, without a number or a record, if the journal had
+// fewer steps when the cancellation arrived, unless it is shielded. If a wait has returned an
+// uncertain effect, a retry keeps that arrival number, so earlier races keep their winners.
+//
+// Only the function knows its shields and undo steps, so it decides whether a run that has returned
+// or restarted is undone after all. It records a positive decision. Otherwise a journal whose
+// cleanup steps had begun earlier would replay with undo steps in their place.
 #pragma once
 
 #include <chrono>

@@ -3,6 +3,14 @@
 // and how its steps are sent: cpp_run replays it here, and live_run has a worker run it.
 //
 // Each public function stores the run, unless it rejects the command or changes nothing.
+//
+// review_steps() is the one place that brings pending steps in line with the run. A command that
+// concerns all of them, such as `terminate`, handles 2,000 and leaves the rest to the run's timer.
+// `retry-now` and a pause visit all at once, because they write little for each.
+//
+// A start with `reuse_key` replaces the journal in the same command, as `restart` does, so no
+// request can find the key empty. The new seed makes all earlier tags unknown. An effect needs its
+// journal, which is why a pending one keeps the key in use.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,11 @@
 // clock_exchange: how nodes ask each other for their wall clocks (docs/internals/actor-host.md).
 // Independent of what is derived from them.
+//
+// The request to `#clock` is empty. The response is the node's wall clock, in decimal milliseconds
+// since 1970. If the node has cluster time, a space and that time follow, with which a restarted
+// node decides between two clocks that disagree. The sender adds half of the round trip, and
+// advances the sample by its own monotonic clock. Until a leader has a time, its node samples every
+// 50 ms, and commands wait as they do during an election.
 #pragma once
 
 #include <memory>

@@ -1,7 +1,7 @@
 """A worker's cache of what the nodes have returned for its tables' reads. Does no I/O.
 
 It never holds a handler's writes or objects, so the outcome of a turn cannot affect it.
-docs/internals/row-cache.md has the whole argument.
+docs/internals/durable.md#the-cache-of-rows has the whole argument.
 """
 
 import threading
