@@ -1,4 +1,4 @@
-"""Runs the steps of one manual page: manual_machines.py PAGE DIRECTORY. Start it with ISOLATED.
+"""Runs the steps of a manual page: manual_machines.py PAGE TAB DIRECTORY. Start it with ISOLATED.
 
 The page gets a workstation and five machines, 192.0.2.1 to 192.0.2.5. Each is one shell in
 DIRECTORY, which looks like a built checkout. The addresses are on the loopback interface of a
@@ -10,7 +10,7 @@ import pathlib
 import subprocess
 import sys
 
-from manual_page import steps
+from manual_page import steps_of_tab
 from programs import BUILD, ROOT
 from waiting import wait_until
 
@@ -127,8 +127,8 @@ def perform(step, shell):
 
 def main():
     sys.stdout.reconfigure(line_buffering=True)
-    page = steps(pathlib.Path(sys.argv[1]).resolve())
-    prepare(sys.argv[2])
+    page = steps_of_tab(pathlib.Path(sys.argv[1]).resolve(), sys.argv[2])
+    prepare(sys.argv[3])
     shells = {machine: Shell(machine) for machine in ("", *MACHINES)}
     for step in page:
         if "file" in step.options:

@@ -14,8 +14,12 @@ A comment before a block, `<!-- test: on 1 2; varies -->`, says how to run it:
 
 Two comments stand alone:
 
-    after PAGE   runs the steps of another page, unless they have run already
+    after PAGE   runs the steps of another page, unless they have run already; `PAGE#ANCHOR` runs
+                 only those of that section
     run COMMAND  what the page describes in prose, such as a lost disk; may follow `on`
+
+A page with steps in language tabs runs once for each language, as a reader follows it: with the
+steps of that language's tabs, and those outside tabs.
 """
 
 import dataclasses
@@ -26,6 +30,8 @@ PART = re.compile(r"<!-- test: (?P<options>.*?) -->|^(?P<indent> *)```(?P<langua
                   r"(?P<body>.*?)^(?P=indent)```$", re.M | re.S)
 OPTIONS = {"on", "skip", "by", "fails", "varies", "poll", "input", "file", "after", "run"}
 NUMBER = r"\d+(?:\.\d+)?"
+TAB_TITLE = re.compile(r"^\*\*([^*\n]+)\*\*$", re.M)
+SECTION_TITLE = re.compile(r"^## (.+)$", re.M)
 
 
 @dataclasses.dataclass
@@ -33,6 +39,7 @@ class Step:
     place: str
     options: dict
     text: str
+    tab: str  # empty outside tabs
     output: str | None = None
 
     def accepts(self, printed):
@@ -82,20 +89,48 @@ def is_output(part, step_end):
             and part.string[step_end:part.start()].isspace())
 
 
-def steps(page, done=None):
+def prose_before(part):
+    return PART.sub("", part.string[:part.start()])
+
+
+def tab_of(part):
+    _, begin, rest = prose_before(part).rpartition("<!-- tabs -->")
+    return TAB_TITLE.findall(rest)[-1] if begin and "<!-- /tabs -->" not in rest else ""
+
+
+def anchor_of(part):
+    titles = SECTION_TITLE.findall(prose_before(part))
+    return titles[-1].lower().replace(" ", "-") if titles else ""
+
+
+def steps(page, anchor="", done=None):
+    """Those of all tabs."""
     done = set() if done is None else done
-    if page in done:
+    if (page, anchor) in done:
         return []
-    done.add(page)
+    done.add((page, anchor))
     found, step_end = [], None
     for part, place, options in parts(page):
+        if anchor and anchor_of(part) != anchor:
+            continue
         if "after" in options:
-            found += steps(page.parent / options["after"], done)
+            name, _, section = options["after"].partition("#")
+            found += steps(page.parent / name, section, done)
         elif "run" in options:
-            found.append(Step(place, options, options["run"]))
+            found.append(Step(place, options, options["run"], tab_of(part)))
         elif is_step(part, options):
-            found.append(Step(place, options, textwrap.dedent(part["body"])))
+            found.append(Step(place, options, textwrap.dedent(part["body"]), tab_of(part)))
             step_end = part.end()
         elif is_output(part, step_end):
             found[-1].output = textwrap.dedent(part["body"])
     return [step for step in found if not {"skip", "by"} & set(step.options)]
+
+
+def steps_of_tab(page, tab):
+    return [step for step in steps(page) if step.tab in ("", tab)]
+
+
+def tabs(page):
+    """The titles of the tabs that have steps, or "" alone if all steps are outside tabs."""
+    titles = {step.tab for step in steps(page)}
+    return sorted(titles - {""} or titles)

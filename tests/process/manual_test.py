@@ -1,7 +1,8 @@
 """The commands of the README, the tutorials and the how-to pages run as written and print what
-the pages show. manual_page.py describes the markup. To run one page:
+the pages show. manual_page.py describes the markup. To run one page, or one of its tabs:
 
     python3 tests/process/manual_test.py -k first_cluster
+    python3 tests/process/manual_test.py -k first_actor_cpp
 """
 
 import pathlib
@@ -13,7 +14,7 @@ import unittest
 
 import manual_machines
 import typescript_sdk
-from manual_page import steps
+from manual_page import steps_of_tab, tabs
 from programs import ROOT
 
 PAGES = [*ROOT.glob("README*.md"), *ROOT.glob("docs/tutorials/*.md"),
@@ -29,14 +30,18 @@ class ManualTest(unittest.TestCase):
             self.skipTest(f"no private namespaces: {probe.stderr.strip()}")
         self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
-    def follow(self, page):
+    def follow(self, page, tab=""):
         """Returns the transcript if a step fails, otherwise None."""
-        if "build/sdk/wheels" in page.read_text(encoding="utf-8"):  # A page has no network.
+        commands = "".join(step.text for step in steps_of_tab(page, tab))
+        # A page has no network, so the SDK that it installs is built first.
+        if "build/sdk/wheels" in commands:
             subprocess.run([sys.executable, ROOT / "tests/sdk/wheels.py"], check=True)
+        if "typescript_sdk.py" in commands:
+            typescript_sdk.built()
         with tempfile.TemporaryDirectory() as work, tempfile.TemporaryFile("w+") as transcript:
             try:
                 subprocess.run([*manual_machines.ISOLATED, sys.executable, manual_machines.__file__,
-                                page, work], stdout=transcript, stderr=transcript, check=True,
+                                page, tab, work], stdout=transcript, stderr=transcript, check=True,
                                timeout=PAGE_TIMEOUT_S)
             except subprocess.SubprocessError as failure:
                 transcript.seek(0)
@@ -58,20 +63,31 @@ class ManualTest(unittest.TestCase):
                                 f"```text\n{output}\n```\n", encoding="utf-8")
                 self.assertEqual(self.follow(page) is None, passes)
 
+    def test_a_tab_runs_with_the_shared_steps_and_the_section_that_it_needs(self):
+        (self.directory / "first.md").write_text(
+            "## Set up\n\n<!-- tabs -->\n**A**\n\n```sh\nword=a\n```\n\n"
+            "**B**\n\n```sh\nword=b\n```\n<!-- /tabs -->\n\n"
+            "## Go on\n\n```sh\nfalse\n```\n", encoding="utf-8")
+        page = self.directory / "page.md"
+        page.write_text("<!-- test: after first.md#set-up -->\n\n**No tab**\n\n"
+                        "```sh\necho $word\n```\n\n```text\na\n```\n", encoding="utf-8")
+        self.assertEqual(tabs(page), ["A", "B"])
+        self.assertIsNone(self.follow(page, "A"))
+        self.assertIsNotNone(self.follow(page, "B"))
 
-def add_test(page):
+
+def add_test(page, tab):
     def test(self):
-        if page.stem.endswith("typescript"):
-            typescript_sdk.built()  # The page runs without a network.
-        if transcript := self.follow(page):
+        if transcript := self.follow(page, tab):
             self.fail(transcript)
 
-    setattr(ManualTest, "test_" + re.sub(r"\W", "_", page.stem.lower()), test)
+    name = f"{page.stem} {tab}".strip().lower().replace("+", "p")
+    setattr(ManualTest, "test_" + re.sub(r"\W", "_", name), test)
 
 
 for each in PAGES:
-    if steps(each):
-        add_test(each)
+    for title in tabs(each):
+        add_test(each, title)
 
 if __name__ == "__main__":
     unittest.main()
