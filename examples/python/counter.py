@@ -1,4 +1,4 @@
-"""The README's first actor."""
+"""The smallest actor."""
 
 import troupe
 

@@ -1,6 +1,6 @@
 """Calls counter.py on three real nodes, kills its leader and then its worker, and draws the run.
 
-    python examples/python/failover.py docs/images    # the README's pictures
+    python examples/python/failover.py docs/images    # the tutorial's picture
 """
 
 import sys
@@ -14,14 +14,8 @@ from troupe.testing import Cluster
 
 CALL_INTERVAL_S = 0.02
 LEFT, RIGHT, TOP, BOTTOM = 56, 740, 84, 196
-TEXTS = {
-    "failover.svg": (
-        "{calls} calls of add(1), and the count is {count}: none lost, none counted twice",
-        "kill -9 the leader", "kill -9 the worker", "paused for {pause:.2f} s"),
-    "failover-chinese.svg": (
-        "调用 add(1) {calls} 次，计数为 {count}：没有丢失，也没有重复",
-        "kill -9 Leader", "kill -9 Worker", "中断 {pause:.2f} 秒"),
-}
+TITLE = "{calls} calls of add(1), and the count is {count}: none lost, none counted twice"
+KILLS = ("kill -9 the leader", "kill -9 the worker")
 
 
 @dataclass
@@ -57,8 +51,7 @@ def record(calls_between_kills: int) -> Recording:
     return run
 
 
-def draw(run: Recording, texts: tuple[str, ...]) -> str:
-    title, *kills, paused = texts
+def draw(run: Recording) -> str:
     end, count = run.responses[-1]
 
     def x(seconds: float) -> int:
@@ -71,13 +64,13 @@ def draw(run: Recording, texts: tuple[str, ...]) -> str:
         return f'<text x="{left}" y="{top}" text-anchor="{anchor}" style="{style}">{words}</text>'
 
     parts = ['<rect width="760" height="226" rx="8" fill="#f6f7f9"/>',
-             text(LEFT, 26, title.format(calls=len(run.responses), count=count), "start",
+             text(LEFT, 26, TITLE.format(calls=len(run.responses), count=count), "start",
                   "font-weight:bold;fill:#1b2030")]
-    for kill, (begin, until) in zip(kills, run.pauses):
+    for kill, (begin, until) in zip(KILLS, run.pauses):
         middle = x((begin + until) / 2)
         parts += [f'<path d="M{x(begin)} {TOP}H{x(until)}V{BOTTOM}H{x(begin)}" fill="#f6c4c4"/>',
                   text(middle, TOP - 26, kill, style="fill:#b3201f"),
-                  text(middle, TOP - 8, paused.format(pause=until - begin))]
+                  text(middle, TOP - 8, f"paused for {until - begin:.2f} s")]
     steps = "".join(f"H{x(seconds)}V{y(value)}" for seconds, value in run.responses)
     parts += [f'<path d="M{LEFT} {TOP}V{BOTTOM}H{RIGHT}" fill="none" stroke="#9aa4b8"/>',
               f'<path d="M{LEFT} {BOTTOM}{steps}" fill="none" stroke="#3457d5" stroke-width="2"/>',
@@ -90,5 +83,4 @@ def draw(run: Recording, texts: tuple[str, ...]) -> str:
 
 if __name__ == "__main__":
     recording = record(calls_between_kills=70)
-    for name, translated in TEXTS.items():
-        Path(sys.argv[1], name).write_text(draw(recording, translated), encoding="utf-8")
+    Path(sys.argv[1], "failover.svg").write_text(draw(recording), encoding="utf-8")

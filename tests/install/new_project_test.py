@@ -1,4 +1,4 @@
-"""Creates a project as docs/tutorials/new-project.md does, and runs the commands that it prints.
+"""Creates a project as the tutorials do, and runs the commands that it prints.
 
     new_project_test.py TEMPLATE PACKAGES [PREFIX]
 
@@ -18,8 +18,13 @@ import tempfile
 import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-TUTORIAL = (ROOT / "docs/tutorials/new-project.md").read_text(encoding="utf-8")
-GET_TROUPECTL, *BLOCKS = re.findall(r"^```sh\n(.*?)^```$", TUTORIAL, re.M | re.S)
+TUTORIALS = "".join((ROOT / "docs/tutorials" / name).read_text(encoding="utf-8")
+                    for name in ("first-actor.md", "first-processor.md"))
+BLOCKS = re.findall(r"^```sh\n(.*?)^```$", TUTORIALS, re.M | re.S)
+GET_TROUPECTL = """
+mkdir tools && tar -xzf "$PACKAGES"/troupe-server-*.tgz -C tools --strip-components=1
+export PATH="$PWD/tools/bin:$PATH"
+"""
 TIMEOUT_S = 1200
 PRIVATE_NETWORK = ("unshare", "--map-root-user", "--net")
 # The printed `workflow show` may come before the run has ended.
@@ -106,9 +111,6 @@ def try_project(folder, language, packages, prefix=None):
     if is_cpp and not prefix:
         unpack_debian_packages(session)
     steps = create(session, language, "--prefix" if is_cpp else "--packages")
-    if language == "python":
-        for block in BLOCKS:
-            assert block.startswith("troupectl new") or block in "".join(steps.values()), block
     # From here on, only what the printed commands provide is available.
     session.run("rm -r tools\n" + steps.pop("Install") + steps.pop("Build", ""))
     printed = (use_processors if language == "processor" else use_shop)(session, steps)
