@@ -4,6 +4,13 @@
 //
 // Thread-safe. One backup at a time. The steps run on a detached loop, which starts with the
 // first restore.
+//
+// A repetition on any node skips the groups whose restore_record (restored_data.hpp) has its
+// backup's identity, although they have data. A restore that finds another record at its end has
+// been overtaken by a later one, and fails.
+//
+// An app with several shards must not be restored in part. So all its shards are checked once more
+// when their marks have stopped them. If one has data, the app is left out.
 #pragma once
 
 #include <chrono>
