@@ -1,3 +1,48 @@
+// The bytes of a shard's requests and replies, which tests/durable/shard/format_test.cpp pins.
+// protocol_fields.hpp has the notation and the shared parts. u8 and u64 are big-endian.
+//
+//   command = 01 operation:u8 time_ms:u64 origin:u64 fields
+//   query   = 01 operation:u8 fields
+//
+// For example, `01 06 00000000000003e8 0000000000000007 09 c2` drops dead letter 9 at time 1,000 in
+// cluster 7. The operations that are not listed have no fields.
+//
+//   call              actor name message caller idempotency_key lane:bin sequence position
+//                     (trace (is_async (incarnation)))
+//   declare           schema (place (by? ([paused_type…])))
+//                     by = [account worker is_by_operator earlier_schema is_extension]
+//   effect_done       id key error value (is_rejection (is_claim (spends_permit)))
+//   resolve           id retry
+//   receive           from:place to version received queued_bytes [[message]…] (restore_number)
+//   acknowledge       [[peer sequence]…]
+//   resync            to
+//   control           action actor timer (idempotency_key)
+//   cancel_effect     id
+//   resolve_all       retry actor name reason from until
+//   restore           mark
+//   record_row_type   version actor_type table name structs:bin
+//   turn_done         turns:bin                                     see turns.cpp
+//
+//   query             actor name message caller (trace)
+//   poll              actor [cursor]? revision? limit wait_ms
+//   list_actors       type from limit (prefix [[field value]…] wants_states)
+//   inspect           actor
+//   list_effects      from limit                                    likewise list_dead_letters
+//   read_batches      [[peer sequence]…]
+//   list_paused       limit
+//   read_turns        search:bin                                    see turns.cpp
+//
+//   poll_reply        is_expired [[value cursor]…] cursor revision
+//   actors_reply      [key…] next ([state…])
+//   inspect_reply     exists state version [[item]…] is_truncated ([backlog]?)
+//   work_reply        [[item]…] next has_more
+//   control_reply     count skipped next until has_more (was_absent)
+//   receive_reply     received
+//   acknowledge_reply has_more
+//   channels_reply    place [[channel]…]
+//   batches_reply     outgoing_added [[to command:bin sent size:queue]…]
+//   paused_reply      [[backlog]…]
+//   versions_reply    active {version: schema} [[version time_ms account worker is_by_operator]…]
 #include "durable/protocol.hpp"
 
 #include <xxhash.h>

@@ -1,5 +1,38 @@
 // protocol_fields: the field lists that the protocol and a shard's rows share (codec/fields.hpp).
 // Independent of operations and keys.
+//
+// The grammars of a shard share one notation. Fields are msgpack values that follow each other
+// without an enclosing array. `[x]` is an array, and `x?` an array of zero or one elements. `(x)`
+// ends its record, and is left out unless it is needed. Names are `str`, and encoded values `bin`.
+//
+//   actor      = type key
+//   error      = code message                                  code 0: none
+//   cursor     = epoch history event
+//   queue      = count bytes
+//   place      = shard_index shard_count
+//   mark       = restore_number is_unfinished (is_resharding)
+//   item       = kind id time_ms actor sender:actor name payload failure:error timer_name
+//                effect_key dead_letter_id failed_ms reason:error can_retry
+//                (trace (schedule (tag caller reply_row)))     unused fields are empty
+//   call_reply = is_stale error value cursor revision position (pending_key (incarnation))
+//   message    = sequence previous [item]?
+//   channel    = peer sent acknowledged received queued:queue oldest_ms gaps history
+//   backlog    = actor inbox:queue first purged_to deleted_to turn message_bytes response_bytes
+//                effect_bytes awaited destroyed_id is_revived pause paused_position paused_ms
+//
+//   status     = counts (sharding (extension (mark)))
+//   counts     = position now_ms origin version schema_version next_tick_ms next_id last_effect_id
+//                oldest_message_ms actors timers lanes messages:queue effects:queue events:queue
+//                idempotency_keys:queue dead_letters:queue dead_letters_dropped
+//   sharding   = place outgoing:queue oldest_outgoing_ms outgoing_added destinations:bin
+//                held_until_ms gaps last_gap_ms last_gap_from
+//   extension  = level totals options_version [[version running stuck]…]
+//                from level 5: waiting_requests oldest_ms [[type since_ms until_ms review_from?]…]
+//                from level 8: exception:pauses waiting_restarts run:bin why:bin
+//   totals     = rows inboxes:queue items_added first_turn next_turn operator:pauses
+//                own_sends:pauses shard_full:pauses retry_position undeclared_results
+//                has_deliveries
+//   pauses     = count position since_ms
 #pragma once
 
 #include <cstddef>

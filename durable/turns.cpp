@@ -1,3 +1,18 @@
+// The bytes of turns, in the notation of protocol_fields.hpp. turn_fields.hpp has the other lists.
+//
+//   finished_turns = [[basis lease [[result]…] (time_ms)]…]
+//   basis          = actor first items revision version cursor digest
+//   result         = how error value state retry_ms [[action]…] (span)
+//   action         = kind actor name payload label after_ms at_ms every_ms cron
+//   run_append     = worker position:bin has_more releases keeps_version records:bin
+//
+//   turn_search    = [[actor single_until]…] [query]? list_from?
+//                    (bytes_max ([[run:actor absent]…] queue? ([run:actor from:bin]? ([[read]…]))))
+//   read           = actor stamp? table kind [key…] from before limit
+//   found_tables   = [[error count [[key value]…] has_more]…]
+//
+// An action for a row has the table as its `name`, and the row's key as its actor's key. An integer
+// key is a big-endian u64 with its highest bit flipped, so that byte order is numeric order.
 #include "durable/turns.hpp"
 
 #include "durable/turn_fields.hpp"

@@ -1,6 +1,20 @@
-// reshard: turns the states of an app's shards into the states of another number of shards
-// (docs/specification/actor-format.md#another-shard-count). Independent of handlers, of backups and
-// of where the states are stored.
+// reshard: turns the states of an app's shards into the states of another number of shards.
+// Independent of handlers, of backups and of where the states are stored.
+//
+// The new shards' position, time, revision and next ID continue from the highest of the old ones.
+//
+//   actors, tables, timers, effects   follow their actor and keep their IDs, as do idempotency
+//                                     keys. So cancelling an effect by ID must try each shard.
+//   inboxes, level 2's queue, mail    join the receiver's inbox in this order, without the
+//                                     messages that their shard has already received
+//   charges, turns, pauses            are derived from the items; only an operator's pause is kept
+//   indexes                           get one ID for all shards; filling continues from the lowest
+//                                     unfilled key
+//   row types                         every shard gets the record with the latest conflict, or else
+//                                     with the highest version
+//   dead letters                      get IDs of their new shard, in the same order
+//   lanes, events, epochs, garbage    are dropped, so delayed attempts are stale and cursors
+//                                     expire; but see client_rows.hpp
 #pragma once
 
 #include <bitset>

@@ -27,6 +27,9 @@
 namespace troupe::durable {
 namespace {
 
+/// Whatever a handler gets at random is a hash of this ID, a letter and the handler's ordinal. The
+/// letter is `r` for random(), `k` and `l` for the halves of an effect's key, `s` for a span, and
+/// `t` for the stamp of tables. Replicas must agree on them: do not change.
 std::string id_of_entry(std::string_view group, const command& entry, const leader_stamp& stamp) {
   std::string id(4 * sizeof(std::uint64_t) + group.size(), '\0');
   auto* at = id.data();

@@ -1,6 +1,14 @@
 // key_periods: the replies of calls with an idempotency key, from level 3 on. Keys that expire in
 // the same period share a prefix, so they need no index and are deleted together. Independent of
 // lanes, handlers and the rows of level 2.
+//
+// A key counts for exactly the app's time to live. Its period ends at the first multiple of the
+// period's length that is not before the key's expiry, and that length is the time to live, but at
+// least a minute. Shorter periods would free the space sooner, but each costs every call a lookup.
+//
+// A row's key ends with the first 14 bytes of the SHA-256 of the key that an `i` row would have.
+// The actor's slot precedes them, because the row does not name its actor. `command_hash` covers
+// the handler's name, a zero byte and the message.
 #pragma once
 
 #include <cstdint>

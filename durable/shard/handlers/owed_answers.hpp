@@ -3,6 +3,10 @@
 // to terminate, as when its parent is deleted. Independent of the removal.
 //
 //   bound   a row for each of a run's waiters and running or held children, and one for its parent
+//
+// A run's farewell to a waiter is a response with unknown_group, or from a C++ child the message
+// that it has failed. That for a child lasts until the child has reported an end without the mark
+// `held`, or the run has released or terminated it. A detached child has none.
 #pragma once
 
 #include "durable/shard/storage/shard_write.hpp"

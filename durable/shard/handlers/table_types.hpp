@@ -4,6 +4,11 @@
 // During a rolling upgrade, replicas know different fields of one row type but must write the same
 // bytes. So a handler records only the type's name, which no legal change alters. The fields reach
 // the shard through the log, in a row_type_command from a leader that runs the active version.
+//
+// Each access compares the name and then the fields, by the rules for a schema. If they differ in a
+// program of the active version, the handler fails. That conflict is recorded, so that a corrected
+// program fails in the same way until its own version is active. Any other program holds the entry
+// back, because the other replicas may succeed, and fails a query.
 #pragma once
 
 #include <cstdint>

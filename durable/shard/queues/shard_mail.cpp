@@ -91,6 +91,7 @@ bool is_well_formed(const shard_write& w, const arriving_mail& mail) {
 
 }  // namespace
 
+/// mail = version (item)
 std::string encode_shard_mail(std::uint32_t version, const std::optional<work_item>& item) {
   constexpr std::size_t typical_bytes = 192;
   codec::field_writer w(typical_bytes + (item ? item->payload.size() : 0));

@@ -13,6 +13,8 @@
 
 namespace troupe::durable {
 
+/// mail = 01 14 version item. A plain message has its sender's incarnation, in decimal, as its
+/// `reply_row`. An item that is sent back has the `reason` unknown_group.
 void fields(auto& f, codec::is<mailed_item> auto& m) {
   f("version", m.version);
   f("item", m.item);

@@ -1,9 +1,16 @@
-// item_keys: the idempotency keys that workers get with their items
-// (docs/specification/actor-format.md#the-keys-of-items). Independent of how items are stored.
+// item_keys: the idempotency keys that workers get with their items. Independent of how items are
+// stored.
 //
 // A key must be the same in every history that has the item, so it may depend only on the entry
 // that created the item and those before it. IDs alone would not do, because a restore repeats
-// them.
+// them. A key is two hashes in hexadecimal, of two parts in both orders:
+//
+//   joins an inbox in its own entry   the entry ID; `i` and the count of inbox items
+//   timer, delayed message, deadline  the entry ID; `d` and the item's ID
+//   the same, stored at level 3       the oldest `history` of the shard's epochs; the stored item
+//   any other in a channel            its sequence; the stored item
+//
+// An item keeps its key as a dead letter, and in another shard count.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,65 @@
-// rows: the keys and values of a shard's state (docs/specification/actor-format.md). Independent of
-// when they are written.
+// rows: the keys and values of a shard's state. Independent of when they are written.
+// tests/durable/shard/format_test.cpp pins the bytes, and protocol_fields.hpp has the notation.
+//
+// A key starts with its row_kind. In a key, numbers are big-endian u64, `$x` is a u16 length and
+// the bytes of x, and `owner` is an actor's `$type $key`. No key has a log index, because a restore
+// can lower it. Hashes are XXH3-64. A value is a list of fields, unless it is `raw`.
+//
+// The shard:
+//   m                           shard_record
+//   s, E                        raw: the active schema; the one to which workers have gone back
+//   V                           versions_reply, in shard 0 of a worker app
+//   y                           mark ([paused_type…] [paused_actor…])
+//   g id                        raw: the key at which the deletion of an actor's tables continues
+//                               or, for a cleared table or a dropped index: prefix:bin from:bin
+// Actors and their tables:
+//   a $type key                 actor_record
+//   t tables_id $table row      raw; after a clear, `0000 generation` precedes `$table`
+//   T tables_id ff table        generation count uncounted_from?
+//   T tables_id ff              stamp
+//   T tables_id table           raw: the name of the row type
+//   T 0 $type $table name       row_type_record
+//   O type                      type_options
+//   I index_id $value key       empty; a long value is empty here, and its hash follows
+//   X time $type key            actor; the idle index
+//   S owner $handler hash       empty; a start message that was sent below level 8
+// Waiting work:
+//   b owner                     backlog
+//   j owner number              item; an inbox
+//   k number                    actor time_ms; the queue of turns
+//   k                           epoch next_key:bin; see send_last_mail()
+//   v reason position $type key actor; the paused actors
+//   P owner                     actor; a run that is paused with its type
+//   R queue $type key           actor; a live run that needs a worker
+//   W oldest_ms key             waiting_limit
+//   w owner name                item; a timer
+//   D owner id                  item; a delayed message, a deadline or a retry
+//   d due_ms id                 actor name id; indexes w, and with an empty name D
+//   f id                        item; an effect
+//   z id                        effect_result, until the schema is declared
+//   o number                    item; the single queue of level 2
+//   l id                        item; a dead letter
+//   L owner id                  raw: the key of its l row
+//   L                           raw: the l key at which indexing continues
+//   N owner                     the bytes of its dead letters
+// Other shards and tenants:
+//   M shard                     mail_queue
+//   p shard, u shard sequence   channel, message; the queues of level 7
+//   Q owner Q waiter:owner id   item; see owed_answers.hpp. For a child, `id` is 0, and a slash and
+//                               the decimal ID or the tag of its start follow.
+// Events:
+//   e owner number              previous value
+//   n number                    actor bytes
+//   h epoch                     the cursor at its end
+// Calls:
+//   c lane                      sequence position expires_ms large_bytes call_reply:bin
+//   r position, q position      call_reply that is too long for its c row; the size of that
+//   F part                      first_position forgotten_position; see call_record.hpp
+//   K period_id slot:u16 hash   before_end_ms command_hash call_reply:bin; see key_periods.hpp
+//   i owner $caller key         command_hash call_reply:bin; at level 2, or while it is pending
+//   x expires_ms c_or_i_key     the size of the i row, or 0
+//
+// A call writes the rows m, c and a, and scans nothing.
 #pragma once
 
 #include <cstdint>

@@ -1,10 +1,15 @@
-// worker_versions: which version of a worker app a shard runs, and the record of activations
-// (docs/specification/actor-format.md#versions-of-worker-apps). Independent of pins and of who may
-// ask.
+// worker_versions: which version of a worker app a shard runs, and the record of activations.
+// Independent of pins and of who may ask.
 //
 // The stored schema never goes back, so every stored value and every message between shards fits
 // it. After going back, a second row has the *earlier* schema, which the workers use. The first
-// then also has the types and structs that have been removed since.
+// then also has the types and structs that have been removed since. So that nothing is deleted
+// sooner, each of its lifetimes becomes the longest of its present value, the earlier version's and
+// the newest version's. It has the earlier version's indexes, and as many of the newest as fit.
+//
+// While the second row exists, calls and results are checked against it, but only the newest schema
+// says which parameters are required. An actor keeps its stored version and its unknown fields. A
+// higher version deletes that row, as does an operator's declare_command without an earlier schema.
 #pragma once
 
 #include <string>
