@@ -1,5 +1,14 @@
-// journal_rows: the tables and keys of a journal's rows (docs/specification/journal.md).
-// Independent of their values.
+// journal_rows: the tables and keys of a journal's rows. Independent of their values.
+//
+//   troupe_journal   r segment:u32   records, written once; segments count from 0
+//                    s step:u32      a step, in a worker app; see journal_storage.cpp
+//                    a step:u32      arguments above shown_bytes_max, until the step has completed
+//   troupe_results   step            in C++, a result that does not fit into the journal
+//   troupe_signals   name, a space, and a number in decimal; see signal_queue.hpp
+//   troupe_next      `input` and `hash` for the next run
+//
+// A run's other tables belong to run_progress, run_waiters, earlier_steps, earlier_children and
+// held_children.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,26 @@
-// Loads and saves a journal; see docs/specification/journal.md.
+// Loads and saves a journal. Its field is `journal` in C++, and `troupe_run` in a worker app. The
+// notation is that of durable/protocol_fields.hpp, and run_record.cpp has the records.
+// tests/durable/workflow/journal_test.cpp and workers/live_format_test.cpp pin the bytes.
+//
+//   field   = 1 common input:bin result:bin record…       a C++ run that began at level 3
+//           | 2 common body
+//           | 3 common marks body                         from level 7, if it has any run_mark
+//   common  = seed_high seed_low first_input_hash started_ms restarted_ms ended_ms parent_id
+//             parent_type parent_key progress [awaited_step…]
+//   body    = form parent_tag review_from is_deleted [[name first next bytes]…] segments
+//             index record…                               no index in C++
+//   index   = totals argument_bytes live_header:bin [[name arrival bytes place]…] steps step…
+//   totals  = records step_count bytes cancellation:arrival steps_before_cancellation
+//             is_terminated pending:steps result:place
+//   step    = kind name type key flags started_ms due_ms state ended:arrival stage limit attempts
+//             failed_attempt permit_requests started:place ended:place
+//   arrival = record_number time_ms
+//   place   = segment offset
+//   steps   = [distance length…]
+//
+// The index lists the queued signals, and ends with the steps that have changed since their rows
+// were written. `steps` has each range's distance from the previous one, and its length less one:
+// the steps 2, 3 and 7 are [2, 1, 4, 0].
 #include <algorithm>
 #include <array>
 #include <utility>

@@ -1,3 +1,34 @@
+// The bytes of a record, as msgpack values. tests/durable/workers/live_format_test.cpp pins them.
+//
+//   record = kind present time_ms flags step how value:bin number ms name type key check:bin
+//
+// `present` has one bit for each field after it, lowest first. A field that is 0 or empty is left
+// out. Format 1 has its own layout for the kinds below `start`; see fields_of_format_1().
+//
+//   kind          how            number                        ms
+//   step          step_kind      C++: its ID; else its limit   when a sleep is due
+//   result        step_state     the size of a spilled result  C++: the size of the error's causes
+//   take                         the signal
+//   repeat                       C++: the step's new ID
+//   failure       failure_cause                                the pause
+//   deliver                      the delivered record
+//   end           run_ending                                   C++, stuck: the calls of now() since
+//                                                              the last step or wait
+//   resume                       C++: the pass's progress      C++: repeats that count
+//   near_limit                   C++: the pass's progress
+//
+// With rules 8, the record of an undo or cleanup step has the number of the step that it reverses:
+// in C++ as its `step`, and in a worker app as its `ms`. A cancellation whose time is after the
+// run's end stops the steps of a failed run.
+//
+// Only in C++:
+// - An effect with a limit has the limit as its `key`, and the maximum as `ms`. Its ID is that of
+//   its request for a permit, until a `ready` has the effect's ID as its `number`.
+// - A cancellation with a `step` cancels only that step.
+// - `near_limit` says where should_restart() first found the journal large. Its `step` counts the
+//   steps that had started.
+// - A `resume` with only the flag `undoes` marks where a cancellation has overtaken the function's
+//   return or restart.
 #include "durable/workflow/run_record.hpp"
 
 #include <array>

@@ -1,10 +1,17 @@
-// event_pages: the rows of the store's events from level 8 (docs/specification/kv-format.md).
+// event_pages: the rows of the store's events from level 8.
 // Independent of what events mean.
 //
 // A new key costs several times as much as an overwritten one, because it must reach RocksDB, and
 // so must its erasure. So the newest events, the *open page*, lie in a few slots that are used
 // again, and only a full page gets a key of its own. Earlier levels stored the events up to
 // shard_record::last_orphan_event as a shard does. They stay so until they are the oldest.
+//
+//   G first_event:u64   a full page: its events, each as a msgpack `bin`
+//   J slot:u64          an event of the open page, or a leftover of an earlier page
+//   H                   ten u64: the cursor's epoch, history and event; last_term, last_index and
+//                       last_orphan_event; the count and bytes of all events, and of the open page
+//
+// So a plain put reads H, and writes its key, a slot and H.
 #pragma once
 
 #include <cstdint>

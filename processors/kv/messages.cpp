@@ -1,3 +1,15 @@
+// A payload is the msgpack array [1, kind, operation, fields…], where `kind` is 1 for a command, 2
+// for a query and 3 for a reply or event. Keys and values are `bin`, and `x?` is an array of zero
+// or one elements. tests/processors/kv_store_test.cpp pins the bytes.
+//
+//   5 transaction   [check…] [step…] [step…]      reply: succeeded version found_version [entry…]
+//   6 range         is_key prefix from limit      reply: [entry…] next?
+//   7 event         version [change…]
+//
+//   check  = [kind key version value]
+//   step   = [kind key value ttl_ms?]
+//   change = [kind key value? expires_ms]
+//   entry  = [key version value expires_ms]
 #include "processors/kv/messages.hpp"
 
 #include "codec/msgpack_head.hpp"

@@ -1,6 +1,10 @@
-// records: how the key-value store keeps a key in its group's state
-// (docs/specification/kv-format.md), and the reads of it. Independent of commands, timers and
-// events.
+// records: how the key-value store keeps a key in its group's state, and the reads of it.
+// Independent of commands, timers and events.
+//
+//   k key   01 version:u64 value, or with a TTL: 02 version:u64 expires_ms:u64 value
+//
+// The deadline is in the record, so a read needs no second row, and a plain put removes a TTL
+// without reading. tests/processors/kv_store_test.cpp pins the bytes.
 #pragma once
 
 #include <cstdint>

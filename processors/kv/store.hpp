@@ -1,6 +1,21 @@
 // store: the key-value processor with TTLs, watches, transactions and idempotency keys. It passes
 // plain requests to key_value, and serves the rest in the shard protocol (durable/protocol.hpp)
 // from a shard's rows. Independent of clocks, threads and the network.
+//
+// No plain request starts with the first byte of the shard protocol. Its requests are these, all
+// but the poll with an empty actor:
+//
+//   call `transaction`   runs the transaction in its message, once per lane or idempotency key
+//   call `record`        starts recording events, and returns the cursor
+//   call `forget`        see forget_events_call
+//   tick                 deletes expired keys, lanes and idempotency keys
+//   query                runs the range in its message
+//   poll                 for the actor type `key` or `prefix`: the events of the actor's key, or of
+//                        the keys with that prefix
+//
+// A store that gets only plain commands has only the rows of records.hpp. Otherwise it also has
+// those of event_pages.hpp, and a shard's rows for timers, events and calls. A timer's owner has an
+// empty type and the key. Unlike an app, a restored store starts at once.
 #pragma once
 
 #include <string>
