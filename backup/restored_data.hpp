@@ -21,7 +21,8 @@ struct restore_record {
   }
 };
 
-/// On disk; see docs/specification/log-format.md.
+/// On disk, as the own record `restored`: the index in decimal, a space and the origin, such as
+/// "1799139105912000 backup 3fa2c1d09b7e4410".
 std::string encode_restore_record(const restore_record& record);
 restore_record decode_restore_record(std::string_view value);
 

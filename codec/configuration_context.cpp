@@ -1,3 +1,8 @@
+// The msgpack of a configuration entry's data, which tests/codec/membership_test.cpp pins.
+//
+//   context = book                                   until the leader has followed the directory
+//           | [term index book:bin]                  with that generation
+//           | [term index book:bin [former_voter…]]  in a closed group; 0 0 without a generation
 #include "codec/configuration_context.hpp"
 
 #include <cstdint>

@@ -1,3 +1,11 @@
+// The msgpack of controls, which tests/codec/replica_report_test.cpp pins. An operator's decision
+// goes to `#control` on the node that acts on it, as a group_control.
+//
+//   control       = [kind number term]                        kinds 1 to 4
+//                 | [kind number term] [handler…] is_forced   from kind 5 on
+//   group_control = [group control]
+//   halt_reply    = [outcome handler]
+//   handler       = ["TYPE/KEY" name]
 #include "codec/control.hpp"
 
 #include "codec/fields.hpp"

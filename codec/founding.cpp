@@ -1,3 +1,17 @@
+// The msgpack of `#peers`, and of the state that is also in the file `foundings` and in a founding
+// entry. tests/codec/founding_test.cpp pins the bytes.
+//
+//   report       = [node address [[node address accepted_round]…] version seen_version state:bin
+//                   [wanted_group_name…]]
+//   state        = [[founding…] [confirmation…] [group…] deciders [node_with_history…] is_complete]
+//   group        = [id removals founded confirmed lineage is_registered is_held]
+//   confirmation = [electorate founding]
+//   electorate   = [order anchor index uses_entries members]
+//   founding     = [members order is_confirmed]
+//   members      = [id storage is_voter id storage is_voter …]          ascending by id
+//
+// `deciders` is an electorate or nil. A group's `founded` and `confirmed` are positions in the
+// state's lists, from 1, or 0 for none.
 #include "codec/founding.hpp"
 
 #include "codec/fields.hpp"

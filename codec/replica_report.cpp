@@ -1,3 +1,11 @@
+// The msgpack of `#replicas`, which each node asks of every peer four times a second. The response
+// has the reports that have changed. tests/codec/replica_report_test.cpp pins the bytes.
+//
+//   request  = [cursor node]
+//   response = [cursor [report…]]
+//   cursor   = [run revision]
+//   report   = [group start state applied needs needs_term version_active version_lowest
+//               version_highest kept_at rebuilt_at last_skipped [[index writes replies]…]]
 #include "codec/replica_report.hpp"
 
 #include <algorithm>

@@ -10,6 +10,7 @@ void fields(auto& f, is<node_storage> auto& m) {
   f.require(!m.node.is_none() && m.storage != 0, "node, storage: must not be 0");
 }
 
+/// notice = [[rescuer storage] [[node storage]…]]; tests/codec/hello_test.cpp pins the bytes.
 void fields(auto& f, is<rescue_notice> auto& m) {
   f.tuple("notice", 2);
   f("rescuer", m.rescuer, as::tuple{2});

@@ -1,3 +1,9 @@
+// The msgpack of `#hash`, which tests/codec/state_hash_test.cpp pins. A replica hashes its state at
+// each `compare` entry, and when a request names its last applied index. The response never waits
+// for the hash, so the requester polls.
+//
+//   request  = [group index]
+//   response = [progress term hash copied_at]
 #include "codec/state_hash.hpp"
 
 #include "codec/fields.hpp"

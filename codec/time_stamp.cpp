@@ -1,3 +1,11 @@
+// The data of a timed entry, or one command of such a bundle. Numbers are big-endian.
+// tests/codec/time_stamp_test.cpp pins the bytes.
+//
+//   stamped = kind(1) time_ms(8) command
+//           | kind+128(1) time_ms(8) size(2) caller command     from level 8, for the kinds 1 and 2
+//
+// `kind` is a stamped_kind, or 5 for a channel command with `is_for_shard`. So the entry itself
+// shows whether a command has a time, whichever program a replica runs.
 #include "codec/time_stamp.hpp"
 
 #include <string>

@@ -1,3 +1,9 @@
+// The response of `#app`, in the notation of protocol_fields.hpp:
+//
+//   [[shard node is_leading is_stopped has_schema_conflict problem time_ms clocks status:bin]…]
+//
+// For the name of an app with tenants, it has up to two totals of the tenants that the node leads:
+// the stopped ones and the others, each with their number as `shard`.
 #include "durable/shard_report.hpp"
 
 #include <algorithm>

@@ -16,7 +16,11 @@
 namespace troupe::groups {
 namespace {
 
+/// The request is the sender's id(8), and group(8) bytes(8) for each group that it has stopped.
+/// That replaces its earlier stops for 5 s. It is sent every second while there are any.
 constexpr const char* growth_part = "#growth";
+/// The sealed file has group(8) bytes(8) for each group that has grown. The bytes are whole MiB,
+/// plus 1 if the group is stopped. If it is missing or corrupt, growth counts from zero.
 constexpr const char* growth_key = "growth";
 constexpr std::size_t growth_field_bytes = sizeof(std::uint64_t);
 /// A node adds its groups after it has started, so until then a missing one has not left.

@@ -12,6 +12,8 @@
 namespace troupe::groups {
 namespace {
 
+/// Responds with the big-endian id(8) of each group in which the node can acknowledge entries.
+/// unknown_group counts as all groups.
 constexpr const char* poll_part = "#poll";
 
 std::string ids_of_running(const std::vector<group_status>& all) {

@@ -1,6 +1,16 @@
 // apply_records: what a group stores beside its processor's data about how commands are applied:
 // the version, the running digest, the skipped entries and the time. They exist from level 2 on.
-// Independent of how they are decided. docs/specification/log-format.md has the bytes.
+// Independent of how they are decided.
+//
+// Numbers are big-endian, and an absent record has the defaults. On disk: do not change.
+//   "version"            active(4) pinned(4)
+//   "digest"             last_skipped(8) index(8) writes(8)
+//   "time"               time_ms(8)
+//   "omitted/" index(8)  see skipped_actors()
+//
+// With H as XXH3-64 and P(a, b) as H of two u64, the command at index i changes `writes` to
+// P(writes, i + the sum of P(H(key), H(value))), modulo 2^64. The sum covers the last write of each
+// key, with 0 for H(value) if it was erased. A discarded prefix is one key, with 1 for H(value).
 #pragma once
 
 #include <cstdint>

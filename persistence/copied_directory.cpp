@@ -1,6 +1,10 @@
 // The file `origin` contains its own creation time, which no copy tool preserves. Each start
 // creates a new one, so files from an earlier run are detected even if they were written over the
-// current ones. Format: docs/specification/log-format.md.
+// current ones.
+//
+// Its first line is that time in seconds and nanoseconds, or empty. The second is `own`, or else
+// `moved` or `put-back` with the ids of the groups whose logs may be out of date. There, id 0 means
+// the shards that the directory has not named yet. The third line is `HOST:PATH`.
 #include "persistence/copied_directory.hpp"
 
 #include <fcntl.h>

@@ -1,3 +1,12 @@
+// A line is `WORD GROUP INDEX TERM DETAIL`, in decimal. Those for crash, hang and query end with
+// the percent-encoded `TYPE/KEY` and handler, if there is one.
+//
+//   WORD        records                                   DETAIL
+//   crash       a crash at that entry                     process_identity::program
+//   hang        an abandoned handler                      likewise
+//   query       a crash in a query at that applied index  likewise
+//   suspended   a replica that is suspended there         process_identity::settings
+//   data        a problem with the replica's data         its replica_state; 0 once resolved
 #include "actors/applying/fault_log.hpp"
 
 #include <fcntl.h>

@@ -1,3 +1,12 @@
+// A listener responds to a hello with a challenge by the following exchange, even if it has no
+// secret itself, and only then with its hello_reply.
+//
+//   proof  = [challenge:bin digests:bin level]
+//   digest = HMAC-SHA-256(secret, "troupe peer " prover(1) listener's_challenge(16) hello)
+//
+//   1. The listener sends its own challenge, without digests and with the level 0.
+//   2. The dialer sends a digest for each of its secrets, as the prover `d`.
+//   3. If one of them is valid, the listener does the same as the prover `l`.
 #include "actors/links/peer_proof.hpp"
 
 #include <openssl/crypto.h>

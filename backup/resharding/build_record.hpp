@@ -1,5 +1,7 @@
 // build_record: a node's durable list of the states that it builds for new shards. Until a replica
 // starts from such a state, nothing else on the node knows of it. Independent of the states.
+//
+// The file has group(8) hash(8) for each state, and then a checksum(8).
 #pragma once
 
 #include <cstdint>

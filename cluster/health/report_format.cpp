@@ -1,3 +1,9 @@
+// The responses of `#health` and `#history`. A report is msgpack arrays and maps in the order of
+// the field lists below. The tests in tests/cluster/health/ pin the bytes.
+//
+//   history = [now_ms [contact…] changes_since_ms [change…]]      by the node's steady clock
+//   contact = [node from_ms to_ms]
+//   change  = [group:bin term from to arrival [voter…] lost_ms found_ms]
 #include "cluster/health/report_format.hpp"
 
 #include <utility>

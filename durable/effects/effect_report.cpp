@@ -1,3 +1,8 @@
+// The msgpack of `#effects`, which tests/durable/host/shard_report_test.cpp pins.
+//
+//   request  = [id…]
+//   response = [[id attempts is_running is_overdue retry_ms last_error:bin]…]
+//              [[name node shard count longest_ms]…]
 #include "durable/effects/effect_report.hpp"
 
 #include <algorithm>

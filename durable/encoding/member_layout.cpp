@@ -1,3 +1,6 @@
+// GCC tells exactly which bytes are padding. With Clang, a member is missed if its class is not an
+// aggregate and alignment could explain the gap. In a class with a vtable, so is one whose default
+// looks like an address. A transient bit-field or reference turns this check off.
 #include "durable/encoding/member_layout.hpp"
 
 #include <algorithm>

@@ -251,9 +251,17 @@ class openapi_types {
   std::vector<pending_struct> pending_;
 };
 
-/// Where an actor's state has time points, as `x-troupe-times` in
-/// docs/specification/actor-encoding.md. Structs have numbers, because they may contain themselves,
-/// and their names may be private.
+/// Where an actor's state has time points, as `x-troupe-times` in the operation that lists its
+/// type. That is an array of structs, the state first. They have numbers, because they may contain
+/// themselves, and their names may be private. Each maps the fields that contain times to one of:
+///
+///   "time"          a time
+///   a number        the struct at that index
+///   [value]         a list, set or map of such values
+///   {name: value}   a variant with these alternatives
+///
+/// `x-troupe-table-times` has the same form, but the fields of its first struct are the tables of a
+/// worker's actor. In `x-troupe-effect-times` they are NAME.request and NAME.result of each effect.
 class state_times {
  public:
   explicit state_times(const schema& active) : active_(active) {

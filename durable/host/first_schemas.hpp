@@ -34,6 +34,7 @@ class first_schemas : public std::enable_shared_from_this<first_schemas> {
   [[nodiscard]] std::string find(std::uint32_t version);
   void keep(std::uint32_t version, std::string encoded);
   void propose(const std::string& group, std::string encoded) const;
+  /// Takes a version in decimal, and responds with what find() returns.
   [[nodiscard]] std::string part() const { return "#schema " + app_->name; }
 
   const std::shared_ptr<const app_definition> app_;

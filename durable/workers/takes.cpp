@@ -1,3 +1,15 @@
+// The bytes of `#workers`, in the notation of durable/protocol_fields.hpp. turn_fields.hpp has
+// turns and results. tests/durable/workers/live_format_test.cpp pins them.
+//
+//   take_request = worker version schema_hash capacity [[type timeout_ms]…] [running_lease…]
+//                  [returned_lease…] [[lease result]…] alone is_gone node
+//                  (held_bytes_max blocked_ms blocked_lease blocked_place is_superseded
+//                   has_live_runs keeps_runs only_own_runs
+//                   (checked_types:bin (served_types:bin (sdk_level))))
+//   take_reply   = [[turn]…] [cancelled_lease…] newest_version is_behind has_conflict
+//                  (shards active_version)
+//
+// A node of 0.6.0 routes runs by `sdk_level`.
 #include "durable/workers/takes.hpp"
 
 #include <algorithm>

@@ -4,6 +4,16 @@
 //
 // A replica that has halted cannot complete the entry later, so no write can be acknowledged
 // between the replies and the decision. Reports could not guarantee that, because they may be old.
+//
+//   1. The leader receives set_aside without handlers, or skip, and sends `halt` to every member.
+//   2. A member that is in a handler of that entry abandons the handler, and is suspended at the
+//      entry. So is a member on which the entry has run out of memory.
+//   3. If a healthy member has applied the entry, `rebuild` makes the suspended ones wait for it.
+//   4. Otherwise the leader commits the decision, with their handlers. Unless it is forced, every
+//      member must have halted, or only the leader if the entry is of its own term and has not run
+//      out of memory.
+//
+// With the index 0, `halt` abandons a stuck query, and reject_queries follows for its actor.
 #pragma once
 
 #include <map>

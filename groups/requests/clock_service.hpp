@@ -13,6 +13,7 @@
 
 namespace troupe::groups {
 
+/// Responds with the wall clock in decimal ms, and after a space with any cluster time.
 inline constexpr const char* clock_part = "#clock";
 
 /// `cluster_ms` returns the node's cluster time, or 0 if it has none.

@@ -9,6 +9,8 @@
 namespace troupe::groups {
 namespace {
 
+/// The request is the sender's node ID and its limit in bytes per second, such as "2 3000000". For
+/// 1 s, the limit holds for each group that has the sender as a member. The response is empty.
 constexpr const char* pace_part = "#pace";
 constexpr std::chrono::milliseconds pace_timeout{1000};
 

@@ -21,6 +21,8 @@
 namespace troupe::http {
 namespace {
 
+/// Responds with the node's call counts and recent events as a JSON object. If the request is a
+/// group's name, that also has the node's replica of the group.
 constexpr const char* activity_part = "#activity";
 constexpr std::chrono::seconds activity_timeout{1};
 

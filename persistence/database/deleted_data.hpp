@@ -1,5 +1,10 @@
 // deleted_data: removes deleted keys and values from RocksDB's files, to free their space or to
 // erase them. Independent of what they were. Thread-safe; its compactions block, one at a time.
+//
+// RocksDB frees a deleted value only when later writes happen to compact its table. So the node
+// compacts the range of all erased keys once their estimate reaches 16 MiB and 25% of that range,
+// and on a full disk after any deletion. It then pauses for five times as long as that took. The
+// estimate is only in memory, and starts at 0 after a restart.
 #pragma once
 
 #include <algorithm>

@@ -1,3 +1,11 @@
+// From level 8. tests/processors/account_history_test.cpp pins the bytes.
+//
+//   command = [1 1 "IMPORT_MARK" [item value item value…]]
+//   query   = [1 2 "IMPORT_MARKS" [item…]]
+//   reply   = [1 3 5 [value…]]
+//
+// The row `m` or `i` has the count(8) of the marks with that letter, and the letter and item(8) has
+// the value(8).
 #include "processors/configuration/import_marks.hpp"
 
 #include "processors/configuration/configuration_part.hpp"

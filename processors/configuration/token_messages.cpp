@@ -1,3 +1,10 @@
+// The msgpack of these messages, which tests/processors/service_tokens_test.cpp and
+// sign_outs_test.cpp pin.
+//
+//   add      = [1 1 "TOKEN_ADD" user name hash created_ms]
+//   remove   = [1 1 "TOKEN_REMOVE" user name]
+//   sign_out = [1 1 "TOKEN_SIGN_OUT" user sign_in]
+//   record   = [1 4 4 hash created_ms]
 #include "processors/configuration/token_messages.hpp"
 
 #include "processors/configuration/account_messages.hpp"

@@ -1,3 +1,22 @@
+// The msgpack of `#ephemeral` and of the file `ephemeral`. The three leading numbers are the
+// version, the message type and the operation. copy_messages.hpp explains the fields, and
+// tests/nacos/copies/codec_test.cpp pins the bytes.
+//
+//   request  = [1 2 3 node run time_ms [position…] [[name deregisters until_us]…] is_immediate]
+//            | [1 2 1 node run time_ms [position…] [[name deregisters]…]]          only read
+//   response = [1 3 2 owner time_ms ready awake_ms [[owner]…] [update…]]
+//   saved    = [1 4 1 wall_ms time_ms [update…]]
+//   position = [node run revision in_full]
+//   owner    = node run before_ms leaving remembered
+//   update   = [owner from_start after revision complete count [change…]]
+//   change   = [name revision registered_us beats instance]
+//   name     = namespace service_group service address
+//   instance = [] | [ip port cluster healthy enabled weight instance_id {metadata} health_since
+//                    health_reason]
+//
+// `address` is `ip:port`. Further instances of a batch at that address are `ip:port/1`, `ip:port/2`
+// and so on, counted from its end. `beats` says that heartbeats keep the instance alive, rather
+// than a connection.
 #include "nacos/naming/copies/copies_codec.hpp"
 
 #include <algorithm>

@@ -7,6 +7,7 @@
 #include "codec/fields.hpp"
 #include "durable/encoding/value_codec.hpp"
 #include "durable/trace_link.hpp"
+#include "durable/workers/takes.hpp"
 #include "durable/workflow/live_schema.hpp"
 #include "durable/workflow/step_set.hpp"
 #include "tests/durable/workers/live_shard.hpp"
@@ -33,6 +34,26 @@ TEST_CASE("a record has only the fields that are set") {
 TEST_CASE("an append has the same bytes in the log") {
   const run_append sent{"w", "p", true, false, true, "r"};
   CHECK(in_hex(encode_turns(sent)) == "a177c40170c3c2c3c40172");
+}
+
+TEST_CASE("a take and its reply have the same bytes between nodes") {
+  take_request asked{.worker = "w", .version = 1, .schema_hash = 2, .capacity = 3};
+  asked.timeouts.push_back({"t", 4});
+  asked.running.push_back(5);
+  asked.node = 6;
+  const std::string first_part = "a1770102039192a174049105909000c206";
+  CHECK(in_hex(encode_take(asked)) == first_part);
+  asked.has_live_runs = true;
+  asked.served_types = "t";
+  asked.sdk_level = 7;
+  CHECK(in_hex(encode_take(asked)) == first_part + "000000a0c2c3c2c2c400c4017407");
+
+  take_reply given{.newest_version = 1, .is_behind = true};
+  given.cancelled.push_back(5);
+  CHECK(in_hex(encode_take(given)) == "90910501c3c2");
+  given.shards = 4;
+  given.active_version = 2;
+  CHECK(in_hex(encode_take(given)) == "90910501c3c20402");
 }
 
 TEST_CASE("an indexed journal has the same bytes in its field and rows") {
