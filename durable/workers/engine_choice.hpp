@@ -1,5 +1,10 @@
 // engine_choice: whether a version of a worker app gets live runs (docs/specification/runs.md).
 // Independent of how the stored schemas are read.
+//
+// A run that began on an SDK's own engine is an ordinary actor, and gets ordinary turns. Its steps
+// are requests to the type NAME_step. To start a live child, it sends the request troupe_run_child
+// with the input, whose response comes when the child ends. The message troupe_run_cancel with that
+// request's tag cancels the child.
 #pragma once
 
 #include <cstdint>

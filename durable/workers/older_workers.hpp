@@ -1,5 +1,9 @@
 // older_workers: decides what a worker that is older than the app's newest version may see of a
 // live run; see durable/workflow/held_runs.hpp. Independent of leases.
+//
+// A worker is too old if its version is below the run's, or if it lacks a field or enum value that
+// is set in the input or a signal. After going back, the results of calls and children count too,
+// as does a `json` value that does not fit the worker's JSON Schema (encoding/json_shapes.hpp).
 #pragma once
 
 #include <optional>

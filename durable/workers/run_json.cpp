@@ -53,6 +53,16 @@ std::uint8_t choice_in(const json_object& in, const char* member,
   return static_cast<std::uint8_t>(found - names.begin());
 }
 
+/// A journal without rules 8 keeps the rule with which it began, and uses some members differently:
+///
+/// - The `options` text {"cancellation":"stop"} before the first step selects the rule `stop`.
+///   Unless the run is strict, `undo` then cancels the children in its `steps`.
+/// - `start` has `strict` if the run or its parent is strict. Its undo steps follow a sleep named
+///   `children` if it has held children. Its `end` has `left_work` if an undo step was rejected or
+///   a child has left work.
+/// - `threw` only says that a called handler had a bug.
+/// - A `check` without the leading `=` is from an SDK of 0.6.0 or earlier. That effect's key is a
+///   hash of the seed, and of its number, name and arguments.
 class record_reader {
  public:
   record_reader(const schema& active, std::string_view type, fidelity detail)

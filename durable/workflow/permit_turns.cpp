@@ -20,7 +20,7 @@ namespace {
 
 /// A key starts with the depth of its node: 1 for a type, 2 for a tenant, and 3 for a request.
 constexpr const char* root_turn = "0";
-/// Its children are requests.
+/// Its children are the requests for retries.
 constexpr const char* root_retry = "r";
 /// The keys of its children start with it.
 constexpr const char* root_arrival = "a";

@@ -4,6 +4,9 @@
 //
 // A permit of a rate is released when its attempt begins, and is free one period later. Counting
 // from the grant instead would let permits pile up while no worker runs, and then allow a burst.
+//
+// The actor's key is NAME or NAME/KEY, and that of a rate starts with its period, as in
+// "/60000ms/mail/acme". A holder's row has the key TYPE/TAG/KEY. The latest request's `max` counts.
 #pragma once
 
 #include <cstdint>

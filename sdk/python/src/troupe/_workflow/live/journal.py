@@ -235,6 +235,24 @@ class Journal:
             self.changed.append(entry)
 
     def _note_options(self, options: dict[str, Any]) -> None:
+        """The engine does not interpret these. Journals store them, so none may change.
+
+        - `{"faulty": N}` precedes the `uncertain` result of a step with a bug. The run is stuck
+          instead of delivering it, unless it no longer needs the step. A `repeat` voids it.
+        - `{"unknown": N}`: step N is uncertain, and makes a strict run stuck.
+        - `{"skipped": S, "child": N}`: after S steps, the undo step of child N was skipped.
+        - `{"undone_from": N}`: the function has returned or restarted, but a cancellation undoes
+          the run once N steps have started, including cleanup steps.
+        - `{"undone_at": [deliveries, steps, error]}`: where the function has failed. It is null
+          again, for a `retry`, if the run fails without another step.
+        - `{"reported": N}`: the following `deliver` makes this cancelled step a dead letter.
+        - `{"python_3_12": B, "from_step": N}`: see task_order.py.
+        - `{"bug": [error, first, last]}`: these steps started while the function handled the
+          error that made it stuck.
+        - `{"step": N, "rejection": {"listed", "name", "attributes"}}` precedes a `failed` result,
+          for the class at that index of `rejects`. Attributes are JSON text, which is empty for an
+          omitted value. Stored journals may have `classes` instead; see reject_classes.py.
+        """
         if "signal" in options:
             self.validated[options["signal"]] = options["value"]
         elif "resumed" in options:

@@ -1,4 +1,8 @@
-"""The event loop of one run. It has no clock and no I/O, so every replay has the same order."""
+"""The event loop of one run. It has no clock and no I/O, so every replay has the same order.
+
+The `finally` block of an abandoned async generator runs only until it first waits. So of two steps
+that it awaits in turn, only the first is recorded, and existing journals depend on that.
+"""
 
 import asyncio
 import contextlib
