@@ -6,6 +6,11 @@
 // own tenant, the request is rejected. Deciding at the accept would let a tenant beyond the limit
 // displace its own working clients forever.
 //
+// An idle connection goes first; an HTTP client gets a 429 before the close, in case it is just
+// sending a request. Next is one with a read, a wait or an unfinished upload, which gets 429. Then
+// a native client, a worker's exchange, a wait for a run that the request has started, or a batch
+// with watches, which is closed as by a network failure. Last is one with a write in flight.
+//
 // Newcomers use the free slots and a few spare ones, so a full port still learns who is asking.
 // When there are too many, the oldest of the largest crowd is closed.
 //

@@ -6,7 +6,9 @@
 //
 // A claim that does not fit is still granted if another tenant holds more, and that tenant's
 // connections are told to free as much. Until they have, or their writes have ended, the budget is
-// overdrawn: by at most 1/8 and one claim, plus one small claim for each tenant.
+// overdrawn: by at most 1/8 and one claim, plus one small claim for each tenant. That tenant loses
+// unfinished uploads, unread responses to reads, and native connections that have stalled for a
+// second. Writes and gRPC clients keep their memory. Traffic between nodes does not count.
 #pragma once
 
 #include <algorithm>
