@@ -1,5 +1,9 @@
 // options_file: parses a settings file into names and values with line numbers. Independent of
 // which settings exist and what their values mean.
+//
+// The file is UTF-8, with an optional byte order mark and any line endings. Other bytes, even in a
+// comment, are an error that gives the line and column. Names are case-insensitive, and may have
+// '_' for '-'. A ':' may replace the '='. Quoted text has no escapes, and may contain a '#'.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,10 @@
 // options_sources: collects the values of settings from flags, environment and file, each with its
 // source. Knows the names of settings, but does not parse their values.
+//
+// An empty variable counts as unset, and is logged. A variable loses its byte order mark and final
+// line ending. An empty value in a flag or in the file is invalid, except for --context-path. A
+// switch written as `--name=` is logged and counts as true, but `--insecure-listen=` and
+// `--begin-incomplete=` count as false.
 #pragma once
 
 #include <map>
