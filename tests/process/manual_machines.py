@@ -1,4 +1,5 @@
-"""Runs the steps of a manual page: manual_machines.py PAGE TAB DIRECTORY. Start it with ISOLATED.
+"""Runs the steps of a manual page: manual_machines.py PAGE TAB SCENARIO DIRECTORY.
+Start it with ISOLATED.
 
 The page gets a workstation and five machines, 192.0.2.1 to 192.0.2.5. Each is one shell in
 DIRECTORY, which looks like a built checkout. The addresses are on the loopback interface of a
@@ -127,8 +128,8 @@ def perform(step, shell):
 
 def main():
     sys.stdout.reconfigure(line_buffering=True)
-    page = steps_of_tab(pathlib.Path(sys.argv[1]).resolve(), sys.argv[2])
-    prepare(sys.argv[3])
+    page = steps_of_tab(pathlib.Path(sys.argv[1]).resolve(), sys.argv[2], sys.argv[3])
+    prepare(sys.argv[4])
     shells = {machine: Shell(machine) for machine in ("", *MACHINES)}
     for step in page:
         if "file" in step.options:

@@ -12,11 +12,14 @@ A comment before a block, `<!-- test: on 1 2; varies -->`, says how to run it:
     input TEXT   the reader types this line
     file NAME    the reader saves the block, in any language, under this name
 
-Two comments stand alone:
+Three comments stand alone:
 
     after PAGE   runs the steps of another page, unless they have run already; `PAGE#ANCHOR` runs
                  only those of that section
     run COMMAND  what the page describes in prose, such as a lost disk; may follow `on`
+    scenario NAME
+                 the following steps are a test of their own, on new machines. `after` runs only
+                 the steps before a page's first scenario
 
 A page with steps in language tabs runs once for each language, as a reader follows it: with the
 steps of that language's tabs, and those outside tabs.
@@ -28,7 +31,8 @@ import textwrap
 
 PART = re.compile(r"<!-- test: (?P<options>.*?) -->|^(?P<indent> *)```(?P<language>\w*)\n"
                   r"(?P<body>.*?)^(?P=indent)```$", re.M | re.S)
-OPTIONS = {"on", "skip", "by", "fails", "varies", "poll", "input", "file", "after", "run"}
+OPTIONS = {"on", "skip", "by", "fails", "varies", "poll", "input", "file", "after", "run",
+           "scenario"}
 NUMBER = r"\d+(?:\.\d+)?"
 TAB_TITLE = re.compile(r"^\*\*([^*\n]+)\*\*$", re.M)
 SECTION_TITLE = re.compile(r"^## (.+)$", re.M)
@@ -71,8 +75,9 @@ def parts(page):
         place = f"{page.name}:{text.count(chr(10), 0, part.start()) + 1}"
         if part["options"]:
             options = parse_options(part["options"], place)
-            if "after" in options:
-                yield part, place, {"after": options.pop("after")}
+            for alone in ("scenario", "after"):
+                if alone in options:
+                    yield part, place, {alone: options.pop(alone)}
             if "run" not in options:
                 continue
         yield part, place, options
@@ -103,15 +108,21 @@ def anchor_of(part):
     return titles[-1].lower().replace(" ", "-") if titles else ""
 
 
-def steps(page, anchor="", done=None):
+def scenarios(page):
+    """Their names. The steps before the first one have the empty name."""
+    return ["", *(options["scenario"] for _, _, options in parts(page) if "scenario" in options)]
+
+
+def steps(page, anchor="", done=None, scenario=""):
     """Those of all tabs."""
     done = set() if done is None else done
-    if (page, anchor) in done:
+    if (page, anchor, scenario) in done:
         return []
-    done.add((page, anchor))
-    found, step_end = [], None
+    done.add((page, anchor, scenario))
+    found, step_end, current = [], None, ""
     for part, place, options in parts(page):
-        if anchor and anchor_of(part) != anchor:
+        current = options.get("scenario", current)
+        if current != scenario or (anchor and anchor_of(part) != anchor):
             continue
         if "after" in options:
             name, _, section = options["after"].partition("#")
@@ -126,11 +137,11 @@ def steps(page, anchor="", done=None):
     return [step for step in found if not {"skip", "by"} & set(step.options)]
 
 
-def steps_of_tab(page, tab):
-    return [step for step in steps(page) if step.tab in ("", tab)]
+def steps_of_tab(page, tab, scenario=""):
+    return [step for step in steps(page, scenario=scenario) if step.tab in ("", tab)]
 
 
-def tabs(page):
+def tabs(page, scenario=""):
     """The titles of the tabs that have steps, or "" alone if all steps are outside tabs."""
-    titles = {step.tab for step in steps(page)}
+    titles = {step.tab for step in steps(page, scenario=scenario)}
     return sorted(titles - {""} or titles)

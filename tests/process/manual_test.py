@@ -14,7 +14,7 @@ import unittest
 
 import manual_machines
 import typescript_sdk
-from manual_page import steps_of_tab, tabs
+from manual_page import scenarios, steps_of_tab, tabs
 from programs import ROOT
 
 PAGES = [*ROOT.glob("README*.md"), *ROOT.glob("docs/tutorials/*.md"),
@@ -30,9 +30,9 @@ class ManualTest(unittest.TestCase):
             self.skipTest(f"no private namespaces: {probe.stderr.strip()}")
         self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
 
-    def follow(self, page, tab=""):
+    def follow(self, page, tab="", scenario=""):
         """Returns the transcript if a step fails, otherwise None."""
-        commands = "".join(step.text for step in steps_of_tab(page, tab))
+        commands = "".join(step.text for step in steps_of_tab(page, tab, scenario))
         # A page has no network, so the SDK that it installs is built first.
         if "build/sdk/wheels" in commands:
             subprocess.run([sys.executable, ROOT / "tests/sdk/wheels.py"], check=True)
@@ -41,8 +41,8 @@ class ManualTest(unittest.TestCase):
         with tempfile.TemporaryDirectory() as work, tempfile.TemporaryFile("w+") as transcript:
             try:
                 subprocess.run([*manual_machines.ISOLATED, sys.executable, manual_machines.__file__,
-                                page, tab, work], stdout=transcript, stderr=transcript, check=True,
-                               timeout=PAGE_TIMEOUT_S)
+                                page, tab, scenario, work], stdout=transcript, stderr=transcript,
+                               check=True, timeout=PAGE_TIMEOUT_S)
             except subprocess.SubprocessError as failure:
                 transcript.seek(0)
                 return f"{transcript.read()}\n{failure}"
@@ -75,19 +75,30 @@ class ManualTest(unittest.TestCase):
         self.assertIsNone(self.follow(page, "A"))
         self.assertIsNotNone(self.follow(page, "B"))
 
+    def test_a_scenario_has_only_its_own_steps_and_those_that_it_names(self):
+        page = self.directory / "page.md"
+        page.write_text("<!-- test: run first -->\n"
+                        "<!-- test: scenario a -->\n<!-- test: run second -->\n"
+                        "<!-- test: scenario b -->\n<!-- test: after page.md -->\n"
+                        "<!-- test: run third -->\n", encoding="utf-8")
+        found = {name: [step.text for step in steps_of_tab(page, "", name)]
+                 for name in scenarios(page)}
+        self.assertEqual(found, {"": ["first"], "a": ["second"], "b": ["first", "third"]})
 
-def add_test(page, tab):
+
+def add_test(page, tab, scenario):
     def test(self):
-        if transcript := self.follow(page, tab):
+        if transcript := self.follow(page, tab, scenario):
             self.fail(transcript)
 
-    name = f"{page.stem} {tab}".strip().lower().replace("+", "p")
+    name = " ".join(filter(None, (page.stem, scenario, tab))).lower().replace("+", "p")
     setattr(ManualTest, "test_" + re.sub(r"\W", "_", name), test)
 
 
 for each in PAGES:
-    for title in tabs(each):
-        add_test(each, title)
+    for one in scenarios(each):
+        for title in tabs(each, one):
+            add_test(each, title, one)
 
 if __name__ == "__main__":
     unittest.main()
