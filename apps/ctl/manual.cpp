@@ -46,6 +46,16 @@ void append_options(std::string& page, const std::vector<described_option>& opti
   }
 }
 
+/// CLI11 gives a new command the footer that its parent has then, so only another one is a note.
+void append_notes(std::string& page, const described_command& parent, const std::string& general) {
+  for (const auto& which : parent.commands) {
+    if (which.footer != parent.footer && which.footer != general) {
+      page += ".SS " + roff(which.path) + "\n" + roff(which.footer) + "\n";
+    }
+    append_notes(page, which, general);
+  }
+}
+
 }  // namespace
 
 std::string usage_of(const described_command& which) {
@@ -75,9 +85,7 @@ std::string manual_page(const described_command& program, const std::string& ver
     append_options(page, which->options);
   }
   page += ".SH NOTES\n" + roff(program.footer) + "\n";
-  for (const auto& which : program.commands) {
-    if (which.footer != program.footer) page += ".PP\n" + roff(which.footer) + "\n";
-  }
+  append_notes(page, program, program.footer);
   return page;
 }
 

@@ -61,6 +61,18 @@ TEST_CASE("a mistyped word is reported with the closest match") {
   CHECK(error_for({"kv", "list", "--quiet", "--limit", "--limt"}).empty());
 }
 
+TEST_CASE("the man page has each footer once, below the name of its command") {
+  CLI::App app;
+  app.footer("For all.");
+  auto* const kv = app.add_subcommand("kv");
+  kv->add_subcommand("get");
+  kv->footer("For keys.");
+  kv->add_subcommand("list");
+  kv->add_subcommand("put")->footer("For writes.");
+  CHECK(manual_page(describe_commands(app), "1")
+            .ends_with(".SH NOTES\nFor all.\n.SS kv\nFor keys.\n.SS kv put\nFor writes.\n"));
+}
+
 TEST_CASE("help, completion and man page list the same commands, options and choices") {
   const auto program = small_program();
   const auto bash = bash_completion(program);

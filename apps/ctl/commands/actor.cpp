@@ -190,8 +190,14 @@ void add_actor_commands(CLI::App& app, command& selected) {
   show->add_option("--limit", shown->limit, "rows of each table (default: 20)")
       ->check(CLI::Range(1, 1000));
   add("pause", "reject an actor's commands, and keep other work in its inbox", pause_actor);
-  add("resume", "end an actor's pause", resume_actor);
-  add("purge", "discard the work in an actor's inbox", purge_actor);
+  auto* const resume = add("resume", "end an actor's pause", resume_actor).first;
+  resume->footer(
+      "This also resets a count of waiting bytes that is over its limit, so an actor\n"
+      "that still loops adds as much to its inbox again.");
+  auto* const purge = add("purge", "discard the work in an actor's inbox", purge_actor).first;
+  purge->footer(
+      "A workflow run keeps its timers, its permits and the results of its steps,\n"
+      "because it could not end without them. They are still included in the count.");
   const auto [erase, erased] =
       add("delete", "delete an actor's state, tables, timers, inbox, events and dead letters",
           delete_actor);

@@ -430,6 +430,22 @@ void add_app_commands(CLI::App& app, command& selected) {
       ->required()
       ->check(CLI::Range(1, INT32_MAX));
   activate->add_flag("--dry-run", activated->is_dry_run, "only show what would wait or expire");
+  activate->footer(
+      "Also pins the app. Repeat the command if it fails halfway, and after a rescue.\n\n"
+      "Going back must not delete data, so actors, finished runs and idempotency keys\n"
+      "get the longer of the two versions' lifetimes. The later version stays inactive\n"
+      "until you activate it, and the next one must keep or retire its fields. Its\n"
+      "running handlers, and steps of the earlier engine, run again on the old code.\n\n"
+      "Work that the old code could get wrong is held, and a held run returns its\n"
+      "permits. A handler may still change its actor's own fields, and add, remove or\n"
+      "reorder nested values that it can tell apart. It is held if it writes back a\n"
+      "json value with fewer members. A run is held if its json input does not fit the\n"
+      "old JSON Schema, even if it is valid, as with a combined Python Flag, input\n"
+      "that a validator reshapes, or Zod's prefault.\n\n"
+      "Some work fails instead of being held. A client's call with a new member of a\n"
+      "union fails validation, and reading a row with a new enum value throws. A\n"
+      "response whose method the old code lacks becomes a dead letter. An older run\n"
+      "gets stuck if the later version gave it steps without testing w.version.");
   add("openapi", "print an app's OpenAPI document", print_openapi);
   const auto [effects, pending] = add("effects", "list pending effects", list_effects);
   effects->add_option("--from", pending->id, "start at this ID");
@@ -455,6 +471,17 @@ void add_app_commands(CLI::App& app, command& selected) {
         ->check(
             [](const std::string& type) { return std::string(type.empty() ? "is empty" : ""); });
   }
+  auto* const pause = parent->get_subcommand("pause");
+  pause->footer(
+      "If the command fails, it may have reached only some shards, so run it again.\n\n"
+      "Paused runs return their permits, except those of C++ effects. An effect that\n"
+      "may have run before the pause gets no further attempt once it is too old, and\n"
+      "its step is then uncertain. In C++, that holds for every pending effect after\n"
+      "its shard's leader has changed.\n\n"
+      "In an app with tenants, the pause also covers those that sign up or are\n"
+      "restored later. A restore brings back a pause of the app or a type, unless the\n"
+      "app has tenants besides the restored ones. Then only the restored tenants get\n"
+      "their saved pauses.");
   add("start", "start an app after a restore", start_app);
   add("reset-time", "set an app's time back to cluster time", reset_app_time);
   add_app_resharding(*parent, selected);

@@ -47,7 +47,11 @@ void add_app_removal(CLI::App& parent, command& selected) {
                   remove_app);
   remove->add_option("app", given->app, "name of the app")->required();
   remove->add_flag("--yes", given->is_confirmed, "do not ask before removing a worker app or kind");
-  remove->footer("A C++ app or a kind can be removed only if no running node registers it.");
+  remove->footer(
+      "A C++ app or a kind can be removed only if no running node registers it. A\n"
+      "running worker stays idle, but one that starts later creates its app again. A\n"
+      "node that is down deletes its replicas when it returns. The app's users and\n"
+      "permissions remain.");
 }
 
 }  // namespace troupe::apps

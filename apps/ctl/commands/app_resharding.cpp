@@ -110,7 +110,10 @@ void add_app_resharding(CLI::App& parent, command& selected) {
     if (wanted->cancels || (std::has_single_bit(wanted->count) && wanted->count <= 256)) return;
     throw CLI::ValidationError("count", "must be a power of two from 1 to 256");
   });
-  reshard->footer("The app pauses meanwhile. The nodes continue if this command is interrupted.");
+  reshard->footer(
+      "The app pauses meanwhile. The nodes continue if this command is interrupted;\n"
+      "repeat it to watch them again. The new shards start on the nodes of the old\n"
+      "ones. The estimate assumes 50 MB and 200,000 actors per second.");
 }
 
 }  // namespace troupe::apps

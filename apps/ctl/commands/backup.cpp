@@ -117,6 +117,29 @@ void add_backup_command(CLI::App& app, command& selected) {
       ->add_option("--user", given->user,
                    "log in before each backup, with the password from TROUPE_PASSWORD or stdin")
       ->envname("TROUPE_BACKUP_USER");
+  backup->footer(
+      "One node reads the groups and sends them. If it fails, the command continues on\n"
+      "another after the last complete group or app, or starts over if groups send\n"
+      "each other messages. On stdout it fails instead if it would have to take back\n"
+      "what it has written.\n\n"
+      "Exit code 3 with FILE.incomplete: a group had no majority or no healthy\n"
+      "replica, so its best replica was saved; or a group of a kind is missing; or two\n"
+      "groups still disagreed about their messages. If a shard had no leader until\n"
+      "--timeout, each shard of its app was saved at a moment of its own, and one\n"
+      "without any data as empty. JSON output lists the groups under \"incomplete\" and\n"
+      "\"failed\".\n\n"
+      "The command fails while an app's restore is unfinished, or if the directory\n"
+      "does not know a running shard; see rescue --adopt. A group that is created or\n"
+      "removed meanwhile may be left out. With --group, only messages among the\n"
+      "selected groups are consistent, and a single shard cannot be selected.\n\n"
+      "--keep verifies the older files, and counts only complete ones with the same\n"
+      "groups. A full backup also replaces those from before a group was added. It\n"
+      "never deletes renamed or corrupt files, those of another cluster name, those\n"
+      "with an app that was since removed or resharded, or those in which a group's\n"
+      "index is higher than it is now. So a cluster that was started empty by mistake\n"
+      "does not push out the old backups until it has had as many writes.\n\n"
+      "--every counts from the newest complete file, and retries a failure within a\n"
+      "minute.");
 }
 
 }  // namespace troupe::apps

@@ -201,6 +201,7 @@ void add_config_put(CLI::App& config, command& selected) {
                                 CLI::ignore_case));
   put->add_option("--if-match", given->if_match, "only if the current content has this MD5")
       ->check(check_digest);
+  put->footer("The content must be UTF-8. Its line endings are kept.");
 }
 
 }  // namespace

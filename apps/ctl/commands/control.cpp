@@ -113,6 +113,7 @@ void add_control_commands(CLI::App& group, command& selected) {
   add("unpin", "allow a group or app to activate newer versions again", pin_version);
   add("reset-time", "set a timed group, or all groups of a kind, back to cluster time",
       reset_group_time);
+  pin->footer("A pin holds a whole app, so one tenant cannot stay on another version.");
 
   const auto [skip, skipped] = add(
       "skip", "discard a command that crashes or runs out of memory, on every replica", skip_entry);
@@ -122,6 +123,15 @@ void add_control_commands(CLI::App& group, command& selected) {
   const auto* const force_help =
       "do not wait for a lost node; this may undo writes that it acknowledged";
   skip->add_flag("--force", skipped->is_forced, force_help);
+  skip->footer(
+      "First stops every replica at the entry. If one has applied it, nothing is\n"
+      "skipped, and the others are rebuilt from it. The command is rejected while a\n"
+      "node that may have applied it is down; for a command that ran out of memory,\n"
+      "that is any node. The others then make no further attempt until you repeat it\n"
+      "or restart them.\n\n"
+      "In an app, one entry may run up to 256 handlers, and all of them fail. Calls\n"
+      "get an error, and messages, timers and effect results become dead letters.\n"
+      "Retry only the harmless ones: the faulty one would crash the nodes again.");
 
   const auto [aside, at] =
       add("set-aside", "pause the actor whose handler hangs or crashes, and resume its shard",
@@ -132,6 +142,14 @@ void add_control_commands(CLI::App& group, command& selected) {
   index->check(CLI::PositiveNumber)->needs(term);
   term->needs(index);
   aside->add_flag("--force", at->is_forced, force_help);
+  aside->footer(
+      "First stops every replica at the entry, as skip does. A replica that is far\n"
+      "behind may hang or crash there once more, and doctor then prints the command\n"
+      "again. It also does if another actor has the same fault. An actor's migrate\n"
+      "counts as part of the handler that follows it.\n\n"
+      "Without --index, the running nodes reject the queries of the actor whose query\n"
+      "hangs. A node does that by itself after two crashes in them, and reports\n"
+      "faulty_query until its program changes or you run \"actor resume\".");
 
   const auto [keep, kept] =
       add("keep", "resolve diverged replicas: keep one and discard the others", keep_replica);

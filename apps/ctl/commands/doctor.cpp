@@ -74,6 +74,10 @@ outcome run_doctor(session& s) {
 
 void add_doctor_command(CLI::App& app, command& selected) {
   app.add_subcommand("doctor", "check for common problems and suggest fixes")
+      ->footer(
+          "Changes nothing, and needs one endpoint and no quorum. It asks the nodes that\n"
+          "the endpoint cannot reach at their own HTTP addresses. Exits with 1 unless all\n"
+          "findings are notices. JSON output has \"findings\" and \"notices\".")
       ->callback([&selected] { selected = run_doctor; });
 }
 

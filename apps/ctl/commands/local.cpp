@@ -98,6 +98,11 @@ void add_fault_commands(CLI::App& parent, local_arguments& given) {
   chaos->add_option("--seconds", given.seconds, "how long to apply faults (default 60)")
       ->check(CLI::Range(0, 1'000'000));
   chaos->add_option("--seed", given.seed, "the same seed gives the same faults (default: random)");
+  chaos->footer(
+      "Kills, pauses, isolates or restarts one node at a time, and heals the cluster\n"
+      "at the end or after Ctrl-C. Exits with 0 only if the cluster has recovered from\n"
+      "every step, no node has exited by itself, no replicas have differed, and doctor\n"
+      "finds no fault. Your load may go on meanwhile.");
 }
 
 }  // namespace
@@ -136,7 +141,15 @@ void add_local_command(CLI::App& app, command& selected) {
       "A worker may extend its schema without a new version, unless "
       "TROUPE_DEVELOPMENT=false.\n"
       "The subcommands act on the running local cluster that has --data-dir, --http-port or "
-      "--endpoints.");
+      "--endpoints.\n\n"
+      "They return when each group with a quorum has a leader and the nodes that they\n"
+      "brought back are ready, and exit with 1 after 30 s or a longer --timeout.\n"
+      "Losing the quorum is no error. They print the pause of each group's writes;\n"
+      "clients may need longer to leave a paused node. With --auth, that report,\n"
+      "leader:NAME and chaos need an administrator's token.\n\n"
+      "An isolated node stays isolated through a restart. To isolate nodes, the\n"
+      "launcher relays their peer ports. So Ctrl-Z cuts all links, and a local cluster\n"
+      "is not suitable for benchmarks.");
 }
 
 }  // namespace troupe::apps

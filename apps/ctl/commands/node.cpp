@@ -109,6 +109,20 @@ void add_node_commands(CLI::App& app, command& selected) {
       ->delimiter(',')
       ->allow_extra_args(false)
       ->envname("TROUPE_IGNORE");
+  can_stop->footer(
+      "A replica counts only if it is running, ready, up to date, connected to the\n"
+      "others, and can write. One whose processor has a problem counts only if the one\n"
+      "that stops is no better, so that you can deploy a fix. These cases can halt a\n"
+      "rollout:\n\n"
+      "A group that is moving needs a majority of both its old and its new voters.\n"
+      "Pause placement if balancing keeps the check from passing.\n\n"
+      "If nodes have the finding workflow_version, only they may stop, so that you can\n"
+      "roll back a program that lacks the code of unfinished runs.\n\n"
+      "The replicas of a node whose program lacks their app or processor do not count.\n"
+      "And a group that no node runs is an obstacle, because a new disk would not get\n"
+      "a copy of it. To remove either on purpose, name it in --ignore. That takes\n"
+      "effect once a running voter lacks the group; if it is the only obstacle before\n"
+      "then, restart the first node anyway.");
   const auto [drain, given] = add_command(
       *node, "drain", "move all replicas, votes and leaders off a node, and wait for that",
       selected, run_drain);

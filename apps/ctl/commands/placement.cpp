@@ -308,7 +308,8 @@ void add_placement_commands(CLI::App& app, command& selected) {
   kind->footer(
       "--replicas, --zones and --one-per-zone replace the kind's earlier placement as a whole, "
       "and\n"
-      "existing groups are moved. Each limit of the quota changes alone, and needs no placement.");
+      "existing groups are moved. Each limit of the quota changes alone, and needs no placement.\n"
+      "A size without a unit is in bytes, and GB means the same as GiB.");
   const auto [show, shown] = add_command(
       *parent, "show", "show nodes, groups and moves in progress", selected, show_placement);
   show->add_flag("--all", shown->shows_all, "list every group, even if there are over 40");

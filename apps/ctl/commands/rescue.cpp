@@ -270,6 +270,17 @@ void add_rescue_command(CLI::App& app, command& selected) {
   rescue->add_flag(
       "--recreate-empty", given->recreates,
       "replace each placed group without survivors with an empty one; its data is lost");
+  rescue->footer(
+      "Groups that still have a quorum lose no write, and only remove the lost nodes.\n"
+      "A survivor that waits for a snapshot of its lost state counts as lost.\n\n"
+      "Nothing changes if a survivor still knows a leader, or cannot be reached from\n"
+      "the one with the best log; if one of several survivors runs on a copied\n"
+      "directory; if given-up nodes are running again; or, without --yes, if the plan\n"
+      "has changed since you confirmed it. List every node in --endpoints, so that the\n"
+      "command notices one that is only cut off.\n\n"
+      "Such an obstacle in a group of a kind stops only that group's rescue. Placement\n"
+      "then stays paused, and the exit code is 4, or 3 if nothing has changed. If a\n"
+      "shard has no survivor, the others are rescued, and the exit code is 1.");
 }
 
 }  // namespace troupe::apps

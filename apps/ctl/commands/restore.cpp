@@ -592,7 +592,30 @@ void add_restore_command(CLI::App& app, command& selected) {
                     "also take newer accounts back; that revives ended passwords and users");
   restore->add_option("--user", given->user,
                       "log in as this user, and again after the accounts are restored");
-  restore->footer("Exit code 4: the backup was restored, but its hashes were not verified.");
+  restore->footer(
+      "Nothing changes if the file is corrupt or from a higher feature level, the\n"
+      "cluster lacks a processor or a sharded app's saved version, a voter of a fixed\n"
+      "group or a shard is down, or a kind's data would leave its saved zones. For the\n"
+      "last, choose other zones with \"placement kind\". A group that was unregistered\n"
+      "when it was saved, and still is, is skipped.\n\n"
+      "Placement must not be paused if the command has to register a worker app, or to\n"
+      "remove another tenant's group of the same name. A worker app and a C++ app\n"
+      "cannot replace each other. A backup that was made while an app changed its\n"
+      "version cannot get another shard count.\n\n"
+      "Commands wait while their group is replaced, and messages between groups until\n"
+      "the restore ends.\n\n"
+      "A group of a kind needs only a majority of its voters, and can fail alone, with\n"
+      "exit code 3. That also happens if a client creates it meanwhile, or without\n"
+      "--replace writes to it. Use --replace if a new tenant of an app handles start\n"
+      "messages, or if a tenant that exchanged messages has been created again.\n"
+      "Without it, an empty group gets the data but remains another tenant, so a later\n"
+      "--replace revokes its permissions again.\n\n"
+      "--as makes a new group of the same kind, without sessions and waiting messages,\n"
+      "or fills another fixed group. With --accounts, an account keeps its tokens\n"
+      "unless it is added or removed, or its password changes.\n\n"
+      "Exit code 4: the data was not verified. Repeat the command, which without\n"
+      "--replace only compares. If a replica still has another hash, repeat it with\n"
+      "--replace.");
   restore->callback([&selected, given] {
     selected = [given](session& s) { return restore_run(s, *given).run(); };
   });

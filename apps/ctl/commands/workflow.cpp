@@ -430,6 +430,38 @@ void add_run_selection(CLI::App& to, run_arguments& given) {
   });
 }
 
+void add_repair_notes(CLI::App& workflow) {
+  const auto add_note = [&workflow](const char* name, const std::string& note) {
+    workflow.get_subcommand(name)->footer(
+        note +
+        "\n\nNo worker needs to be running. If some runs reject the command, it continues\n"
+        "with the others, and exits with 1. A selected run that changes its phase\n"
+        "meanwhile still gets the command.");
+  };
+  add_note("cancel",
+           "A filter reaches finished runs only if --phase names their phase. A failed run\n"
+           "then stops the effects and children that it has left running.");
+  add_note("resume",
+           "A run that is not stuck asks again for a lost permit or a child's lost result.\n"
+           "It repeats no step, and keeps its version.");
+  add_note("terminate",
+           "A filter reaches finished runs only if --phase names their phase. They keep\n"
+           "their outcome, and stop the effects and children that they have left running.\n"
+           "Runs of the earlier engine reject the command.");
+  add_note("retry",
+           "Rejected once a later step has started, such as an undo step, and for a run\n"
+           "that was terminated, was cancelled after it had failed, or is on the earlier\n"
+           "engine. Retry a child through its parent. That fails if the child was deleted,\n"
+           "has expired or had its start purged, because a new child would repeat its\n"
+           "steps.");
+  add_note("retry-now",
+           "Changes only the time of the next attempt. The step keeps its idempotency key\n"
+           "and its limits, and a sleep is not shortened.");
+  add_note("delete",
+           "This does not stop a completed run's children, nor its effects in C++, so\n"
+           "terminate it first. A running step with a limit delays the removal.");
+}
+
 }  // namespace
 
 void add_workflow_commands(CLI::App& app, command& selected) {
@@ -460,6 +492,10 @@ void add_workflow_commands(CLI::App& app, command& selected) {
   const auto [dump, dumped] =
       add("export", "print the journals of unfinished runs, one line of JSON each", export_runs);
   add_list_options(*dump, *dumped);
+  dump->footer(
+      "The output is complete only if the exit code is 0. It includes completed\n"
+      "children that a parent may still undo, and all tenants unless --prefix names\n"
+      "one.");
 
   add("show", "show a run's status and steps", show_run);
   const auto [start, started] = add("start", "start a run", command_run);
@@ -481,6 +517,7 @@ void add_workflow_commands(CLI::App& app, command& selected) {
   add("retry", "continue failed runs from the steps that failed", operate);
   add("retry-now", "begin the next attempt of failing steps without their pause", operate);
   add("delete", "terminate runs, and remove them", operate);
+  add_repair_notes(*workflow);
 }
 
 }  // namespace troupe::apps
