@@ -17,7 +17,7 @@ from programs import ROOT
 from waiting import wait_until
 from walk import START_S, Walk, instance, same, step, within
 
-PAGE = "docs/how-to/use-a-proxy.md"
+PAGE = "docs/how-to/deploy.md"
 UNPACKED = ROOT / "build" / "nginx"  # by scripts/clients.sh
 NGINX = UNPACKED / "usr" / "sbin" / "nginx"
 PLAIN, TLS = 8848, 8443  # the HTTP ports in the manual

@@ -5,6 +5,13 @@
 # ./test runs it.
 #
 #   tests/install/arm64.sh [STEP…]     default: download build core cluster
+#
+# core runs the tests of Raft, the codec and persistence, the Raft scripts and three simulations.
+# cluster checks that one ARM64 node and two native ones have equal data, while the first follows,
+# leads, is killed, and receives and sends snapshots. It needs the Python SDK's dependencies.
+#
+# Both have passed on Debian 12 with the libstdc++ of GCC 12, core without its slow tests. With that
+# of GCC 16, only some Raft scripts have run.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 WORK=$PWD/build/arm64

@@ -84,8 +84,8 @@ verify_unit() {
 # An unknown setting is only a warning, so any line about this unit counts as a failure.
 verify_worker_unit() {
   local report
-  sed -n '/^\[Unit\]$/,/^.\{3\}$/p' docs/how-to/run-workers.md |
-    sed '$d; s|^ExecStart=[^ ]*|ExecStart=/bin/true|' >"$WORK/worker.service"
+  sed -n '/^.\{3\}ini$/,/^.\{3\}$/p' docs/how-to/deploy.md |
+    sed '1d; $d; s|^ExecStart=[^ ]*|ExecStart=/bin/true|' >"$WORK/worker.service"
   report=$(systemd-analyze verify --man=no "$WORK/worker.service" 2>&1) &&
     [[ $report != *worker.service* ]] && return
   echo "$report"
