@@ -5,7 +5,22 @@
 // with the free space. So the group that has grown most exceeds it first, without any comparison
 // between groups. A lone grower stops at about 1.75 reserves of free space, a second at 1.4 and a
 // third at 1.3. The allowance never falls below 1/32 of the reserve, so only the reserve itself
-// stops a small group.
+// stops a small group. A tenant that is alone on its node is charged only for the last few seconds,
+// so it slows down and goes on to the reserve. With less free space, in reserves:
+//
+//   1.25   the node rejects a snapshot that would leave so little, unless it replaces as much
+//   1.125  a follower drops the commands of a stopped group
+//   1      a leader accepts only deletions, expiries and new sessions
+//   0.5    a follower does the same, and a leader appends no expiries or sessions
+//   0.25   a leader rejects what a user's frees_space takes for a deletion; a follower at 0.125
+//
+// A leader rejects commands while any voter has stopped its group. So one small disk limits a
+// group, although a majority could go on: the alternative is a replica that stays behind forever.
+// Only the leader's own disk stops expiries, and only once they have made the group grow.
+//
+// A deletion cannot commit behind a command that a majority drops. So down to 0.25 reserves, a
+// follower stores a whole message of up to 1 MiB that contains a deletion, an expiry or a new
+// session, if none of its entries is committed.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,6 @@
 // What groups report about their channels. One fault may concern thousands of groups, so a finding
-// covers many.
+// covers many. A leader reports only its oldest stalled channel. The times are kept in memory, so a
+// stall counts from the leader's election at the earliest, and a restart forgets a gap.
 #include <algorithm>
 #include <utility>
 

@@ -1,5 +1,10 @@
 // remedy: what to do about a finding, as text for an operator and as steps that a program can
 // follow. Independent of the rules.
+//
+// A remedy starts with what destroys least, and none deletes a data directory. It suggests
+// replacing or removing a node only if every group has a leader on another node that has reported,
+// a responding majority, and no conflicting or diverged data. It offers a rescue only while voters
+// are missing. To keep a replica, skip an entry or remove a group, every member must have reported.
 #pragma once
 
 #include <cstdint>

@@ -10,9 +10,12 @@
 // in flight could take the group there, because only applying them shows whether they do. So the
 // last command passes alone, and one that overwrites data is delayed but not rejected. What a
 // command adds is estimated from the recent ones, so the number in flight may at most double.
+// While the state is first counted, commands wait for up to a second, and are then checked against
+// the part that is counted.
 //
 // Rate. An allowance of bytes grows with the time. A command passes while the allowance is positive
-// and may overdraw it, so a command of any size is possible.
+// and may overdraw it, so a command of any size is possible. A group can save up one second's
+// allowance, and starts with a quarter of that after two idle seconds.
 #pragma once
 
 #include <chrono>
