@@ -1,5 +1,23 @@
 // node_erasure: removes what this node's replicas have deleted from its data directory
-// (docs/specification/erasure.md). Independent of HTTP and of other nodes. Thread-safe.
+// (docs/how-to/erase.md). Independent of HTTP and of other nodes. Thread-safe.
+//
+// To prepare, it waits until its obsolete replicas and the rows of deleted actors are gone,
+// compacts every log past its present end, and waits for other copies to be deleted. Then it
+// rewrites its files. These can hold a user's value:
+//
+//   `log/`            live records are copied forward, and all earlier segments deleted
+//   `state/`          all tables are compacted once no older view is open, the write-ahead log
+//                     and MANIFEST are replaced, and the text logs deleted: errors can quote keys
+//   `snapshots/`, `restore/`  a transfer or restore deletes its files when it ends
+//   `ephemeral`       is replaced by the current Nacos instances
+//   `written-back.new`  is deleted after a failed write and at each start
+//   `state.damaged/`  an operator deletes it
+//   `faults`          has the key of an actor that has crashed the node, and is not erased
+//
+// The others have only names of groups and nodes, and numbers: `lock`, `identity`, `roster`,
+// `lineage`, `foundings`, `protection`, `rescued`, `given-up`, `origin`, `last-backup`,
+// `group-names`, `growth`, `new-shards` and `probe`. tests/process/erase_test.py fails for a file
+// that is not named here.
 //
 //   blocks   yes: its loop is detached, and starts with the first erasure
 //   bound    one erasure; a further one is rejected

@@ -1,6 +1,6 @@
 // release_check: keeps troupectl away from servers that are older than the previous release, which
 // may ignore what a request asks for. Independent of commands, and of how a request is sent.
-// Thread-safe.
+// Thread-safe. Each endpoint is asked once: before its first write, or after its first read.
 #pragma once
 
 #include <map>

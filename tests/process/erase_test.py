@@ -1,4 +1,4 @@
-"""troupectl erase leaves deleted data in no file of any node: docs/how-to/erase-data.md."""
+"""troupectl erase leaves deleted data in no file of any node: docs/how-to/erase.md."""
 
 import contextlib
 import os
@@ -29,9 +29,8 @@ def files_with_marker(folder: pathlib.Path) -> list[pathlib.Path]:
 
 
 def listed_files() -> set[str]:
-    """The names in a data directory that the specification has examined for users' values."""
-    page = (ROOT / "docs/specification/erasure.md").read_text()
-    return set(re.findall(r"`([\w.-]+)/?`", page.partition("## Files")[2].partition("\n## ")[0]))
+    """The names in a data directory that have been examined for users' values."""
+    return set(re.findall(r"`([\w.-]+)/?`", (ROOT / "backup/node_erasure.hpp").read_text()))
 
 
 class EraseTest(unittest.TestCase):

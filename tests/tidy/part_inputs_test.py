@@ -83,7 +83,7 @@ class InputsTest(unittest.TestCase):
 
     def test_a_change_to_a_page_a_table_or_a_server_repeats_the_tests_that_name_it(self):
         for path, part in (("docs/tutorials/first-actor.md", "process manual"),
-                           ("docs/specification/erasure.md", "process erase"),
+                           ("docs/how-to/deploy.md", "process descriptors"),
                            ("deploy/troupe.service", "process descriptors"),
                            ("tests/nacos/core.table", "process nacos_table"),
                            ("tests/clients/npm/driver.js", "process npm_client"),

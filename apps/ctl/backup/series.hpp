@@ -1,5 +1,9 @@
 // series: numbered backups in a directory, keeping the newest ones. Independent of when they
-// are made. docs/specification/troupectl.md lists what is never deleted.
+// are made. "troupectl backup --help" lists what is never deleted.
+//
+// An incomplete backup is deleted once enough complete ones are newer, or if the next one is
+// incomplete too and has all that it has. The file .full lists the full backups, because one from
+// before a group was added looks like a backup with --group, which must stay.
 #pragma once
 
 #include <chrono>

@@ -1,4 +1,8 @@
-// troupectl erase: removes deleted data from the files of all nodes. docs/specification/erasure.md.
+// troupectl erase: removes deleted data from the files of all nodes. docs/how-to/erase.md.
+//
+// The key-value store drops its events, and every replica applies its leader's log, so that it has
+// every acknowledged deletion. Then each node erases its files (backup/node_erasure.hpp). No
+// progress is stored: each step is an ordinary compaction, so a crash loses nothing.
 #include <thread>
 
 #include "apps/ctl/backup/replica_barrier.hpp"

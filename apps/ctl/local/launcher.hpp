@@ -1,5 +1,6 @@
 // launcher: runs a local cluster until a signal arrives, and serves the commands that disturb it.
-// Independent of what follows from a fault.
+// Independent of what follows from a fault. It signals only the process groups that it started, and
+// exits once all nodes have exited other than by "local kill".
 #pragma once
 
 #include "apps/ctl/local/node_processes.hpp"

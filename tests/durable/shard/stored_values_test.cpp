@@ -1,5 +1,5 @@
-// Every kind of row that can hold a user's key or value has a way to be deleted, which
-// docs/specification/erasure.md lists.
+// Every kind of row that can hold a user's key or value has a way to be deleted, which removal_of()
+// lists. An erasure covers only what is deleted.
 #include <catch2/catch.hpp>
 #include <functional>
 #include <set>
