@@ -13,7 +13,7 @@
 
 namespace troupe::actors {
 
-/// docs/specification/administration.md#activity has the value and the subjects of each.
+/// http/health/activity_extension.cpp describes the value and the subjects of each.
 enum class event_kind : std::uint8_t {
   start,
   disconnect,

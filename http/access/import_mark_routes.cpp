@@ -1,8 +1,5 @@
 // Reads and sets the marks of `troupectl import nacos`: /admin/v1/import/marks. The guard admits
 // only administrators.
-//
-// GET with items=7,9 returns {"values":[31,0]}, with 0 for no mark. POST with marks=7,31,9,0 sets
-// each item to the value after it. Both take up to 2,000 numbers.
 #include <algorithm>
 
 #include "http/access/access_routes.hpp"
@@ -67,9 +64,15 @@ void set_marks(const group& in, const exchange_ptr& call) {
 void add_import_mark_routes(router& routes, const view_ptr& view) {
   const std::string path = "/admin/v1/import/marks";
   const std::string name(processors::configuration::group_name);
+  /// GET /admin/v1/import/marks
+  /// With `items=7,9`, returns those marks of the import as `{"values":[31,0]}`, with 0 for no
+  /// mark. Takes up to 2,000 numbers.
   routes.add("GET", path, [view, name](const exchange_ptr& call, const std::string&) {
     read_marks(view->group(name), call);
   });
+  /// POST /admin/v1/import/marks
+  /// With `marks=7,31,9,0`, sets each item to the value after it, and returns `{"recorded":true}`.
+  /// Takes up to 2,000 numbers.
   routes.add("POST", path, [view, name](const exchange_ptr& call, const std::string&) {
     set_marks(view->group(name), call);
   });

@@ -122,14 +122,27 @@ void sign_out(const view_ptr& view, const exchange_ptr& call) {
 
 void add_token_routes(router& routes, const view_ptr& view, const access_services& access,
                       const std::function<std::uint64_t()>& now_ms) {
+  /// DELETE /admin/v1/sign-in
+  /// Ends the sign-in of the request's token on all nodes, and returns its `user`. It fails with
+  /// `invalid_argument` for a token without `sid`, and with `refused` below level 8. The response
+  /// deletes the cookie even then, or if there is no leader.
   routes.add("DELETE", "/admin/v1/sign-in",
              [view](const exchange_ptr& call, const std::string&) { sign_out(view, call); });
   const std::string path = "/admin/v1/tokens";
+  /// POST /admin/v1/tokens
+  /// Creates a service token with this `user` and `name`. Only this response has the `token`:
+  /// `troupe_` and 64 hexadecimal digits. A name consists of ASCII letters, digits, `.`, `_` and
+  /// `-`, and does not start with `-`. It fails with `refused` if the name is taken or the user is
+  /// unknown.
   routes.add("POST", path, [view, now_ms](const exchange_ptr& call, const std::string&) {
     create_token(view, call, now_ms());
   });
+  /// DELETE /admin/v1/tokens
+  /// Revokes the service token with this `user` and `name`, or fails with `not_found`.
   routes.add("DELETE", path,
              [view](const exchange_ptr& call, const std::string&) { revoke_token(view, call); });
+  /// GET /admin/v1/tokens
+  /// Lists the service `tokens` with `user`, `name` and `created_ms`. `user` selects one user's.
   routes.add("GET", path, [access](const exchange_ptr& call, const std::string&) {
     // An outdated list could omit a token that the operator must revoke.
     access.who->when_current([accounts = access.accounts, call](bool is_current) {

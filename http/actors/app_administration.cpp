@@ -287,6 +287,51 @@ void inspect_actor(const exchange_ptr& call, const app_ptr& app, const actor_pat
 }
 
 void add_app_routes(router& routes, const app_source& apps) {
+  /// GET /admin/v1/apps
+  /// Lists the `apps`. Each has the members below. Its `shards` has them for each shard, from the
+  /// `node` that `leads` it or else from any replica. The node waits up to 1 s for the others. A
+  /// shard without a response has the `node` `null` and a `problem`, and one whose leader does not
+  /// respond has a `problem` that starts with `unknown`.
+  ///
+  /// - `version`, `types`, `shard_count`: the app.
+  /// - `stopped`, `problem`, `restore_unfinished`, `channel_gaps`, `clocks`: its state, and that of
+  ///   the clocks.
+  /// - Queue lengths, `overdue_effects`, `undeclared_results`, `dead_letters_dropped`: its work.
+  ///   `outgoing` counts the messages queued for other shards, which an actor's `pending` shows
+  ///   only at their sender.
+  /// - `paused`: its paused actors, with `count` and `since_ms` by reason: `operator`, `own_sends`,
+  ///   `shard_full` or `exception`.
+  /// - `dead_letters_full`, only for a shard: it rejects calls, because its dead letters are at
+  ///   their [limit](docs/reference/limits.md#dead-letters).
+  /// - `paused_types`: its paused types, with `type`, or `null` for the whole app, and `since_ms`.
+  /// - `workflow_runs`: its `running` and `stuck` runs, by `version`. A completed child that may
+  ///   still be undone counts as running.
+  ///
+  /// A worker app has more members, and its backlog is `inbox_items`. A shard has all but the first
+  /// three items, as `null` if its leader does not respond, and a `worker_count` of the workers
+  /// with its version. Only a shard's leader has the times, so they start again after a change of
+  /// leader.
+  ///
+  /// - `workers`: each with `name`, `version`, `running_turns`, the `node` to which it is
+  ///   connected, and the `problem` for which it gets no work, or `null`.
+  /// - `newest_version`, `pinned_version`: above `version` after going back; 0 without a pin.
+  /// - `turns`: the 100 oldest running turns, each with `actor`, `worker`, `age_ms`, and its first
+  ///   item's `handler` and `attempt`.
+  /// - `running_turns`: their number. That of a shard is without queries.
+  /// - `waiting_actors`, `waiting_ms`: actors that wait for a turn; the longest wait of one of
+  ///   them, or of an item that began in the last 30 s.
+  /// - `retrying_actors`: actors that wait for the end of a retry's pause, and live runs with a
+  ///   step that is being retried.
+  /// - `retried_actor`, `retried_ms`: the actor whose item has been retried longest, or `null`; the
+  ///   time since its first retry.
+  /// - `retry_error`: if that actor is a live run, its step, attempt and error; otherwise `null`.
+  /// - `held_actors`, `held_actor`, `held_for`: actors and runs with work that the active version
+  ///   cannot run; one of them, or `null`; what the version lacks.
+  ///
+  /// An app with tenants has the sums of all tenants, their `tenant_count`, and no `shards`.
+  /// `stopped_tenants` counts those that are stopped, and `stopped` means that all are. With the
+  /// parameter `tenant`, the route lists only the apps that have this tenant, each with the
+  /// tenant's own figures and its name as `tenant`.
   routes.add("GET", "/admin/v1/apps", [apps](const exchange_ptr& call, const std::string&) {
     // The survey of an app with tenants visits each of this node's replicas.
     post_aside(call, [call, all = apps.all()] { list_apps(call, all); });
@@ -302,12 +347,52 @@ void add_app_routes(router& routes, const app_source& apps) {
                  chosen ? handle(call, *chosen) : call->respond(chosen.error());
                });
   };
+  /// GET /admin/v1/apps/{app}/effects
+  /// Takes `from` and `limit`. Returns the pending effects as `items`, by `id`, and `next`.
+  /// `attempts`, `overdue` and `last_error` come from the shard's current leader, and are `null` if
+  /// it does not respond.
   add("GET", "effects", list_effects);
+  /// GET /admin/v1/apps/{app}/dead-letters
+  /// Takes `from` and `limit`. Returns `items` with `id`, `reason` and `can_retry`, and `next`.
   add("GET", "dead-letters", list_dead_letters);
+  /// GET /admin/v1/apps/{app}/dead-letter-count
+  /// Takes the filter of `retry`, or `all=true`. Returns the `count` of matching letters, how many
+  /// of them `can_retry`, and an opaque `until`.
   add("GET", "dead-letter-count", count_dead_letters);
+  /// GET /admin/v1/apps/{app}/paused
+  /// Returns the longest pauses as `items`, up to `limit` for each reason. Each has `actor`,
+  /// `pause`, `inbox_items`, `inbox_bytes`, and the `message_bytes` and `effect_bytes` of its
+  /// waiting sends. Inspecting an actor with waiting work returns these too. An item whose handler
+  /// throws has that error as its `reason`.
   add("GET", "paused", list_paused);
+  /// GET /admin/v1/apps/{app}/versions
+  /// Returns a worker app's active `version`, its `stored_versions`, and its last 100
+  /// `activations`. Each has `version`, `time_ms`, `by` (`worker` or `operator`), `account` and
+  /// `worker`.
   add("GET", "versions", list_app_versions, tenant_need::one_or_all);
+  /// GET /admin/v1/apps/{app}/journal
+  /// Returns the journal of the run with this `type` and `key`, in any phase, from a linearizable
+  /// read. It has the form of a line of `troupectl workflow export`, which
+  /// `durable/workers/journal_json.hpp` describes.
+  ///
+  /// A response has about 1 MiB of the stored journal, or up to 16,384 records. If more follows,
+  /// its first member is `next`; repeat the request with that as `from`. A later page has only
+  /// `records`, `rows` or `unreadable`, and perhaps `next`. The list is always the last member, so
+  /// pages can be joined as text. The first page fixes where the journal ends, so they fit while
+  /// the run goes on.
+  ///
+  /// It fails with `not_found` if there is no such run, and with `invalid_argument` for an unknown
+  /// parameter or a type that is no workflow. `refused` means that the run has been restarted,
+  /// deleted or restored since the first page.
   add("GET", "journal", export_journal);
+  /// GET /admin/v1/apps/{app}/activate
+  /// POST /admin/v1/apps/{app}/activate
+  /// `POST` [activates](docs/how-to/release-an-app.md#switch-workers) the `version` of a worker
+  /// app: a stored one, or that of a connected worker. It returns the `version`, the `previous`
+  /// one, its `workers`, and whether it is `pinned`. Repeat it after `outcome_unknown`.
+  ///
+  /// `GET` changes nothing. It returns the same with what is missing in that version (`lacks`), the
+  /// number of unfinished `later_runs`, and the lifetimes that it `shortens`.
   for (const bool is_preview : {true, false}) {
     add(
         is_preview ? "GET" : "POST", "activate",
@@ -316,6 +401,8 @@ void add_app_routes(router& routes, const app_source& apps) {
         },
         tenant_need::one_or_all);
   }
+  /// POST /admin/v1/apps/{app}/cancel-effect
+  /// Ends the pending effect with this `id`. Its actor gets `outcome_unknown`.
   add("POST", "cancel-effect", cancel_effect);
 
   const auto post = [&](const char* path, auto operate, const auto& how,
@@ -332,22 +419,74 @@ void add_app_routes(router& routes, const app_source& apps) {
           key ? operate(call, app, how, *key) : call->respond(key.error());
         });
   };
+  /// POST /admin/v1/apps/{app}/pause
+  /// [Pauses](docs/how-to/release-an-app.md#pause-an-app-or-a-type) the app, or only its `type`, in
+  /// every shard.
   post("pause", set_app_paused, true, tenant_need::one_or_all);
+  /// POST /admin/v1/apps/{app}/resume
+  /// Ends the pause of the app, or of its `type`. Without `type`, it also lets every actor that a
+  /// shard paused try again, and returns the `count` of shards in which the app was paused.
   post("resume", set_app_paused, false, tenant_need::one_or_all);
+  /// POST /admin/v1/apps/{app}/pause-actor
+  /// POST /admin/v1/apps/{app}/resume-actor
+  /// POST /admin/v1/apps/{app}/purge-actor
+  /// POST /admin/v1/apps/{app}/delete-actor
+  /// These [control the actor](docs/how-to/repair-apps.md#unblock-an-actor) with this `type` and
+  /// `key`. They return the `count` of items removed from its inbox. `delete-actor` adds
+  /// `"not_found":true` if there was no such actor.
   post_once("pause-actor", control_actor, durable::actor_action::pause);
   post_once("resume-actor", control_actor, durable::actor_action::resume);
   post_once("purge-actor", control_actor, durable::actor_action::purge);
   post_once("delete-actor", control_actor, durable::actor_action::erase);
+  /// POST /admin/v1/apps/{app}/cancel-timer
+  /// Cancels the `timer` of the actor with this `type` and `key`. From level 8, it rejects that of
+  /// a workflow's run.
   post_once("cancel-timer", control_actor, durable::actor_action::cancel_timer);
+  /// POST /admin/v1/apps/{app}/cancel-runs
+  /// POST /admin/v1/apps/{app}/resume-runs
+  /// POST /admin/v1/apps/{app}/terminate-runs
+  /// POST /admin/v1/apps/{app}/retry-runs
+  /// POST /admin/v1/apps/{app}/retry-now-runs
+  /// POST /admin/v1/apps/{app}/delete-runs
+  /// These control runs of the workflow `type`. They take exactly one of `key`, `all=true`, and the
+  /// [filters of a list](docs/reference/http.md#workflow-runs).
+  ///
+  /// With `key`, a run that rejects the command gives that error, and a missing one gives 404.
+  /// Otherwise a request reads one page of up to `limit` matching runs, starting at `from`, and
+  /// then sends the command to each. The filter is not checked again at that point. `cancel-runs`
+  /// and `terminate-runs` reach a finished run only by its `key`, or if `phase` names its phase.
+  /// The response has these members:
+  ///
+  /// - `count`: the runs that accepted the command, including those on an SDK's own engine whose
+  ///   `cancel` or `resume` waits for a worker.
+  /// - `failures`: one for each reason, with `code`, `message`, the `count` of its runs, and the
+  ///   `key` of one. After 20 reasons, further rejections are counted together.
+  /// - `interrupted`: whether it stopped early, after a failure that is retriable or
+  ///   `outcome_unknown`. Repeat the request with the same `from`.
+  /// - `next`: `from` for the next page, or `null` after the last.
   post_once("cancel-runs", operate_runs, run_operation::cancel);
   post_once("resume-runs", operate_runs, run_operation::resume);
   post_once("terminate-runs", operate_runs, run_operation::terminate);
   post_once("retry-runs", operate_runs, run_operation::retry);
   post_once("retry-now-runs", operate_runs, run_operation::retry_now);
   post_once("delete-runs", operate_runs, run_operation::erase);
+  /// POST /admin/v1/apps/{app}/retry
+  /// POST /admin/v1/apps/{app}/drop
+  /// `retry` runs the dead letter with this `id` again, out of order, and `drop` deletes it.
+  ///
+  /// With a filter of `type`, `key`, `name` and `reason` (part of the message), or with `all=true`,
+  /// they do so for all matching letters. They return their `count`, and how many were `skipped`
+  /// because they cannot be retried. With the `until` of `dead-letter-count`, they leave out later
+  /// letters, so a repeat does not retry those that have failed again. If the work stops halfway,
+  /// the error is not `retriable`, and has `count`, `skipped` and `unfinished_shards`.
   post("retry", resolve_dead_letters, true);
   post("drop", resolve_dead_letters, false);
+  /// POST /admin/v1/apps/{app}/start
+  /// Starts a restored app. It fails with `change_pending` while a node is checking or restoring a
+  /// backup of it.
   post("start", start_app, apps.check_start, tenant_need::one_or_all);
+  /// POST /admin/v1/apps/{app}/reset-time
+  /// Sets the app's [time](docs/concepts/actors.md#time) to cluster time, even if that is earlier.
   post("reset-time", command_all_shards, durable::reset_time_command{}, tenant_need::one_or_all);
 }
 

@@ -165,18 +165,88 @@ std::function<void()> add_backup_routes(router& routes, const view_ptr& view) {
   const auto restorer = services->restorer;
   // After the restorer, so that a resharding finds a restore that this node resumes.
   const auto stop_resharding = add_resharding_routes(routes, running, work);
+  /// POST /admin/v1/backup
+  /// With `{"groups":["kv"],"timeout_ms":30000}`, streams those groups, apps and kinds, or all.
+  /// `timeout_ms` bounds each wait for a leader. The request may have these further members:
+  ///
+  /// - `"head":"…","saved":17` continues that backup on any node, after 17 groups. They must end
+  ///   with a whole app. No `h` is sent, unless `s` is.
+  /// - `"needs_majority":true` fails with `unreachable` when this node reaches no majority of the
+  ///   directory, because another one may.
+  /// - `"earlier":{"kv":{"index":7,"hash":123}}`: if the group still has that hash, at most 100
+  ///   entries later, its `g` has `"unchanged":{"index":9,"term":2}`.
+  ///
+  /// #### The backup stream
+  ///
+  /// The response is a sequence of messages, from which the client writes the
+  /// [backup file](docs/specification/disk-format.md#backup-file). Each message is
+  /// `kind(1) size(4) body`, and numbers are big-endian. These are the kinds:
+  ///
+  /// - `w`, without a body: the node is at work. It is sent twice a second, unless other messages
+  ///   are being written.
+  /// - `n`, with `{"name":"kv","warning":"…","doubt":true}`: a warning about something that is left
+  ///   out. With `doubt`, the backup is incomplete.
+  /// - `h`, with `{"head":"…"}`: the start of the file in Base64, which lists the groups in their
+  ///   order. The client sets its time.
+  /// - `a`, with `{"app":"shop","held_ms":4,"warning":""}`: all shards of this app follow. A
+  ///   `warning` makes the backup incomplete.
+  /// - `g`, with `{"group":"kv"}`: the group's parts follow, unless it is `empty` or `unchanged`.
+  /// - `p`: a part of the backup file.
+  /// - `x`, without a body: the unfinished group or app is sent again from its start.
+  /// - `s`, without a body: the whole backup is sent again, with a new head, because its groups
+  ///   must be [saved at one moment](docs/internals/backup.md#channels). `earlier` no longer
+  ///   applies.
+  /// - `z`, with `{"groups":5}`: the end, with the number of groups in the head. Without this
+  ///   message there is no backup.
+  /// - `f`, with an error: the end of a failed stream. An error before the first message is an
+  ///   ordinary response.
+  ///
+  /// The report comes with each group, so that it outlasts the node. Unless its `outcome` is
+  /// `done`, a `g` has that (`warned`, `removed` or `failed`) and a `message`. A kind's group also
+  /// has its `id`, and its overrides `size_max` and `write_rate_max`, if any.
+  ///
+  /// A client that reads slowly holds the node back. One that takes a minute for a mebibyte is
+  /// disconnected.
   routes.add("POST", "/admin/v1/backup",
              streaming_route(saving, [running, views](const auto& body, const auto& send) {
                return stream_backup(*running, *views, body, send);
              }));
+  /// GET /admin/v1/shard-counts
+  /// Returns `{"apps":{"shop":16}}`, from this node's directory. `worker_apps` names those with
+  /// workers, if any. `kinds` has the `version` of each kind, its `placement` if that is set, and
+  /// `has_zones` if it must stay in certain zones.
   routes.add("GET", "/admin/v1/shard-counts", [views](const exchange_ptr& call, const auto&) {
     call->respond(list_shard_counts(*views));
   });
+  /// POST /admin/v1/restore
+  /// With `{"backup":"NAME","groups":["kv"],"replace":false,"optional":[]}`, begins a restore, and
+  /// returns its status. `left_out` lists the `optional` groups that the cluster does not have.
+  ///
+  /// To restore shards, the body also needs `"apps":[{"name":"shop","shards":16,"version":1}]`.
+  /// Worker apps are listed there with `"workers":true`, and `level` is that of the backup. Another
+  /// shard count is rejected without `"reshard":true`. `"accounts":true` replaces
+  /// [newer accounts](docs/how-to/backup.md#with-authentication) too. With the parameter
+  /// `allows_failures=1`, a kind's group needs only a majority, and only that group fails if it has
+  /// none.
   routes.add("POST", "/admin/v1/restore",
              aside([restorer](const auto& call, const auto&) { begin_restore(call, *restorer); }));
+  /// GET /admin/v1/restore
+  /// Returns the last `backup`, and under `verified` the `index` at which each `group` had its
+  /// hash. It has these members where they apply:
+  ///
+  /// - `placed`: placement was enabled.
+  /// - `with_kept_accounts`: the group whose newer accounts were kept. Its hash is not the
+  ///   backup's.
+  /// - `new_shards`: after a change of a shard count, each new `group` with its `records` and
+  ///   `hash`.
+  /// - `failed`, `warned`: each failed `group` of a kind with its `message`; the groups of kinds
+  ///   with a voter that was down.
   routes.add("GET", "/admin/v1/restore", aside([restorer](const auto& call, const auto&) {
                call->respond(last_restore(*restorer));
              }));
+  /// PUT /admin/v1/restore/backup
+  /// Uploads the body as the backup's bytes from `offset`, in the state `receiving`. Returns
+  /// `{"taken":true}`.
   routes.add("PUT", "/admin/v1/restore/backup", aside([restorer](const auto& call, const auto&) {
                const auto offset = number_in(call, "offset");
                if (!offset) {
@@ -184,10 +254,19 @@ std::function<void()> add_backup_routes(router& routes, const view_ptr& view) {
                }
                answer(call, restorer->take(*offset, call->request().body));
              }));
+  /// POST /admin/v1/restore/commit
+  /// Ends the upload, and returns `{"taken":true}`.
   routes.add("POST", "/admin/v1/restore/commit", aside([restorer](const auto& call, const auto&) {
                answer(call, restorer->commit());
              }));
-  // Needs no authentication: the restored accounts may no longer include the caller.
+  /// GET /health/restore
+  /// Returns a restore's status: `state`, `backup`, `groups`, `restored` and `message`. `created`
+  /// counts new groups of kinds. The route needs no authentication, because the restored accounts
+  /// may no longer include the caller. With `--auth`, the `message` needs an administrator's token.
+  ///
+  /// `state` is `none`, `receiving`, `checking`, `restoring`, `done` or `failed`. With `none`,
+  /// `backup` names the last restored backup, if any. With `restoring`, a `message` says what the
+  /// node is waiting for.
   routes.add("GET", "/health/restore", [restorer](const exchange_ptr& call, const std::string&) {
     auto progress = restorer->progress();
     // The message may name a tenant.

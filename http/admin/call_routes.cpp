@@ -226,6 +226,8 @@ response describe_forms(const std::map<std::string, text_form>& forms) {
 void add_call_routes(router& routes, const view_ptr& view, const guard& door,
                      std::map<std::string, text_form> forms,
                      const std::shared_ptr<groups::cluster_directory>& directory) {
+  /// GET /admin/v1/calls
+  /// Lists the `groups` that accept text, with `name`, `help` and `state_query`.
   routes.add("GET", "/admin/v1/calls",
              [told = describe_forms(forms)](const exchange_ptr& call, const std::string&) {
                call->respond(told);
@@ -243,8 +245,32 @@ void add_call_routes(router& routes, const view_ptr& view, const guard& door,
       go(call, view->group(name), found->second, door);
     };
   };
+  /// POST /admin/v1/groups/{group}/sessions
+  /// Opens a session for one command, and returns its ID as `session`. The session counts against
+  /// the group's [limit](docs/reference/limits.md#groups) until it expires, after an hour without
+  /// use.
   routes.add("POST", "/admin/v1/groups/{group}/sessions", with_form(open_command_session));
+  /// POST /admin/v1/groups/{group}/command
+  /// Sends the text in the body as a command, and takes `timeout_ms`. Returns the processor's
+  /// response as text, and the command's index in the header `Troupe-Index`. If the `text_form`
+  /// throws for the response, the error is `outcome_unknown` with status 500.
+  ///
+  /// With `?session=ID`, the request is safe to repeat: the group applies only the first, and
+  /// returns its response or rejection for any other. If a session repeats a processor's own code,
+  /// such as `overloaded`, the error has `"stored":true` and is not `retriable`. Another try needs
+  /// a new session. After `session_expired` with the reason `unknown_session`, an earlier attempt
+  /// may still have been applied.
   routes.add("POST", "/admin/v1/groups/{group}/command", with_form(call_command));
+  /// GET /admin/v1/groups/{group}/query
+  /// POST /admin/v1/groups/{group}/query
+  /// These send a query, and return its response as text. `GET` takes the query as `text`. `POST`
+  /// takes one that is too long for a URL as its body, and needs the same permission. Both take
+  /// `timeout_ms` and `consistency`. If the `text_form` throws for the response, the error is
+  /// `refused`.
+  ///
+  /// Only with `after=INDEX` does a query [wait](docs/reference/cpp.md#requests), for at most 50 s,
+  /// and return the index that it read. Without a change it returns 204, and `INDEX` as
+  /// `Troupe-Index`.
   routes.add("GET", "/admin/v1/groups/{group}/query", with_form(call_query));
   routes.add("POST", "/admin/v1/groups/{group}/query", with_form(call_query));
 }

@@ -67,6 +67,10 @@ void poll_and_check(const node_poller& poll, raft::node_id self, std::vector<gro
 }
 
 void add_change_check_route(router& routes, const view_ptr& view, const node_poller& poll) {
+  /// POST /admin/v1/members/check
+  /// Checks a body with `changes` against all groups, and changes nothing. It returns
+  /// `{"possible":true}`, `refused`, `invalid_argument`, or `not_caught_up` if only a learner to be
+  /// promoted is missing.
   routes.add("POST", "/admin/v1/members/check",
              [view, poll](const exchange_ptr& call, const std::string&) {
                const auto wanted = read_membership(call->request().body);

@@ -24,6 +24,9 @@ inline nlohmann::ordered_json describe_rejection(const groups::rejection& r) {
 /// Either function may be empty.
 inline void add_conflict_routes(router& routes, std::function<std::vector<std::string>()> current,
                                 std::function<std::vector<groups::rejection>()> rejections) {
+  /// GET /admin/v1/conflicts
+  /// Returns `conflicts` as text, and `rejections` with `peer`, `address`, `by_peer`, `message`,
+  /// `age_ms` and [`reason`](docs/reference/errors.md#conflicts).
   routes.add("GET", "/admin/v1/conflicts",
              [current = std::move(current), rejections = std::move(rejections)](
                  const exchange_ptr& call, const std::string&) {

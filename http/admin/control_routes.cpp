@@ -26,8 +26,15 @@ struct control_route {
 };
 
 constexpr std::array<control_route, 2> control_route_table{{
+    /// POST /admin/v1/groups/{group}/pin
+    /// With `{"version":2}`, no processor version above 2 becomes active, and 0 removes the pin.
+    /// Returns `{"accepted":true}`.
     {"/admin/v1/groups/{group}/pin", codec::control_kind::pin, "version", 0, UINT32_MAX,
      R"({"version":N}, with 0 to remove the pin)"},
+    /// POST /admin/v1/groups/{group}/keep
+    /// With `{"node":1}`, resolves
+    /// [replicas that differ](docs/how-to/troubleshoot.md#replicas-differ): the others are rebuilt
+    /// from that node's. Returns `{"accepted":true}`.
     {"/admin/v1/groups/{group}/keep", codec::control_kind::keep, "node", 1, UINT64_MAX,
      R"({"node":N})"},
 }};
@@ -128,9 +135,16 @@ void compare_group(const exchange_ptr& call, node& running, const std::string& g
 }  // namespace
 
 void add_control_routes(router& routes, const std::shared_ptr<node>& running) {
+  /// POST /admin/v1/level
+  /// Takes no parameters, and returns the `level` once all nodes have
+  /// [ended the rollback window](docs/how-to/upgrade.md#end-the-rollback-window). It fails with
+  /// `refused` if one runs the previous release, and with `unreachable` if one is down.
   routes.add("POST", "/admin/v1/level", [running](const exchange_ptr& call, const std::string&) {
     raise_level(call, *running);
   });
+  /// POST /admin/v1/groups/{group}/compare
+  /// Compares all replicas at a new entry, also under writes. Returns its `index`, the nodes
+  /// `differing` from this one, and `equal`, which is false too if a replica did not take part.
   routes.add("POST", "/admin/v1/groups/{group}/compare",
              [running](const exchange_ptr& call, const std::string& group) {
                compare_group(call, *running, group);
@@ -145,11 +159,19 @@ void add_control_routes(router& routes, const std::shared_ptr<node>& running) {
                  pass_on_control(call, *running, group, wanted, route.form);
                });
   }
+  /// POST /admin/v1/groups/{group}/reset-time
+  /// Lets the next command of a [timed group](docs/reference/cpp.md#time) have cluster time, even
+  /// if that is earlier. Returns `{"accepted":true}`.
   routes.add("POST", "/admin/v1/groups/{group}/reset-time",
              [running](const exchange_ptr& call, const std::string& group) {
                const codec::control wanted{codec::control_kind::reset_time};
                pass_on_control(call, *running, group, wanted, "");
              });
+  /// POST /admin/v1/groups/{group}/skip
+  /// With `{"index":7,"term":2}`,
+  /// [skips that entry](docs/how-to/troubleshoot.md#faulty-processors), and returns
+  /// `{"accepted":true}`. It fails with `refused` if no replica has stopped there, or a member's
+  /// state is unknown. The body may also have `"force":true`.
   routes.add("POST", "/admin/v1/groups/{group}/skip",
              [running](const exchange_ptr& call, const std::string& group) {
                const auto wanted =
@@ -157,6 +179,9 @@ void add_control_routes(router& routes, const std::shared_ptr<node>& running) {
                pass_on_control(call, *running, group, wanted,
                                R"({"index":N,"term":N}, optionally with "force":true)");
              });
+  /// POST /admin/v1/groups/{group}/set-aside
+  /// Like `skip`, but sets aside only the actor whose handler hangs or crashes. The body is `{}`
+  /// for a query.
   routes.add("POST", "/admin/v1/groups/{group}/set-aside",
              [running](const exchange_ptr& call, const std::string& group) {
                const auto wanted =

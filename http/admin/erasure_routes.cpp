@@ -30,9 +30,15 @@ response begin_erasure(groups::node_erasure& erasure, std::string_view query_tex
 
 std::function<void()> add_erasure_routes(router& routes, const std::shared_ptr<node>& running) {
   const auto erasure = std::make_shared<groups::node_erasure>(running);
+  /// POST /admin/v1/erasure
+  /// Starts the step `phase=prepare` or `phase=rewrite` on this node, and returns its status.
+  /// `wait_ms` defaults to 300,000. It fails with `refused` while another step runs.
   routes.add("POST", "/admin/v1/erasure", [erasure](const exchange_ptr& call, const auto&) {
     call->respond(begin_erasure(*erasure, call->request().query));
   });
+  /// GET /admin/v1/erasure
+  /// Returns the status of this node's last step, as in
+  /// `{"id":1798761600000,"running":false,"failure":""}`. The `id` is 0 after a restart.
   routes.add("GET", "/admin/v1/erasure", [erasure](const exchange_ptr& call, const auto&) {
     call->respond(describe_erasure(erasure->progress()));
   });

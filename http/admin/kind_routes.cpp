@@ -186,11 +186,36 @@ void add_kind_routes(router& routes, const std::shared_ptr<node>& running) {
       handle(call, *running, name);
     });
   };
+  /// PUT /admin/v1/groups/{group}
+  /// Creates a [kind's group](docs/concepts/groups.md#kinds) unless it exists. It responds once the
+  /// group accepts commands, with `created`, its `id` as text and its `exact_name`. Takes
+  /// `timeout_ms`, by default 30 s. With `If-None-Match: *` or an `Idempotency-Key`, a taken name
+  /// gives 412 and `duplicate_group`, unless that key has created the group.
   add("PUT", "/admin/v1/groups/{group}", put_group);
+  /// GET /admin/v1/groups/{group}/id
+  /// Returns the `id` and `exact_name` of a kind's group.
   add("GET", "/admin/v1/groups/{group}/id", get_id);
+  /// DELETE /admin/v1/groups/{group}
+  /// Removes a kind's group with the permissions that name it, and takes `timeout_ms`. Otherwise it
+  /// erases an unregistered group on every node, and fails with `refused` if a node registers it or
+  /// is down. Repeat it after `outcome_unknown`.
   add("DELETE", "/admin/v1/groups/{group}", delete_group);
+  /// GET /admin/v1/kinds/{kind}/groups
+  /// Returns a page of the names as `groups`. Takes `limit`, and `after` from the previous page's
+  /// `next`.
   add("GET", "/admin/v1/kinds/{kind}/groups", list_kind);
+  /// PUT /admin/v1/kinds/{kind}/placement
+  /// With `{"replicas":3,"zones":["fra"],"one_per_zone":false}`, replaces the kind's
+  /// [replicas and zones](docs/concepts/groups.md#replicas-and-zones). A missing field restricts
+  /// nothing. Takes `timeout_ms`.
   add("PUT", "/admin/v1/kinds/{kind}/placement", put_kind_placement);
+  /// GET /admin/v1/kinds/{kind}/quota
+  /// POST /admin/v1/kinds/{kind}/quota
+  /// GET /admin/v1/groups/{group}/quota
+  /// POST /admin/v1/groups/{group}/quota
+  /// These show or change the [quota](docs/reference/http.md#quotas) of a kind, or of one of its
+  /// groups. `POST` changes the limits that its body has, such as `{"size_max":1048576}`. All
+  /// return `size_max` and `write_rate_max`, and take `timeout_ms`.
   for (const auto* method : {"GET", "POST"}) {
     add(method, "/admin/v1/kinds/{kind}/quota", handle_quota);
     add(method, "/admin/v1/groups/{group}/quota", handle_quota);

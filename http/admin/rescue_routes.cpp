@@ -193,10 +193,31 @@ void add_rescue_routes(router& routes, const std::shared_ptr<node>& running,
                        const std::shared_ptr<actors::blocking_work>& work,
                        const std::shared_ptr<actors::blocking_work>& rescuing) {
   constexpr const char* path = "/admin/v1/groups/{group}/rescue";
+  /// GET /admin/v1/groups/{group}/rescue
+  /// Returns this node's view of one replica:
+  ///
+  /// ```json
+  /// {"node":1,"quorum":"lost","last_index":5012,"last_term":4,"reached":[1],"lost":[2,3],
+  ///  "copy":false,"plan":"1-4-5012-2-3"}
+  /// ```
+  ///
+  /// `quorum` is `present`, `fading` (a leader is still known), `lost` or `outside` (not a member,
+  /// or no data). `copy` means that the log is an unaccepted copy with no leader to catch up from.
   routes.add("GET", path, [running](const exchange_ptr& call, const std::string& group) {
     rescue(*running, group, {},
            [call](const rescue_result& view) { call->respond(rescue_answer(view)); });
   });
+  /// POST /admin/v1/groups/{group}/rescue
+  /// With `{"plan":"1-4-5012-2-3"}`, starts the [rescue](docs/internals/backup.md#rescue) of one
+  /// group, which is complete when an index after `last_index` is applied. It fails with `refused`
+  /// unless the quorum is `lost` and the plan is current.
+  ///
+  /// A node knows only about the peers that it reaches. So post to one node only, the one with the
+  /// highest `last_term` and then `last_index`, and only when every survivor reports `lost` and no
+  /// other reports `copy`. `troupectl rescue` makes these checks.
+  ///
+  /// While placement is disabled, this also rescues the directory. While placement is running, it
+  /// fails with `refused` for every group but the directory.
   routes.add("POST", path, blocking_route(work, [rescuer](const blocking_request& r) {
                const auto plan = rescue_plan_in(r.body);
                if (plan.empty()) {
@@ -204,10 +225,37 @@ void add_rescue_routes(router& routes, const std::shared_ptr<node>& running,
                }
                return rescue_answer(rescuer->rescue_group(r.captured, plan));
              }));
+  /// GET /admin/v1/rescue/plan
+  /// Returns what a rescue of the cluster from this node would do. It takes `adopt` and `recreate`,
+  /// needs no quorum, and changes nothing. An obstacle that may pass, such as a survivor that still
+  /// knows a leader, makes it fail with `no_leader`. A node sees only the peers that it reaches, so
+  /// first make sure that the `lost` nodes are down.
+  ///
+  /// - `plan`: a hash of the next four items.
+  /// - `needed`, `placed`: whether there is anything to do, and whether placement is enabled.
+  /// - `lost`: the nodes that are given up.
+  /// - `groups`: each `group` without a quorum, with the `members` that it keeps, those that are
+  ///   `lost`, and the `node` and `last_index` of the best log.
+  /// - `adopted`, `unknown`; `recreated`, `abandoned`: the groups that the directory does not know,
+  ///   with and without `adopt`; those without a survivor, with and without `recreate`.
+  /// - `paused`: whether placement is paused.
+  /// - `failed`, `failures`: the groups of kinds that cannot be rescued now, and a text for the
+  ///   first few.
   routes.add("GET", "/admin/v1/rescue/plan",
              blocking_route(work, [running, rescuer](const blocking_request& r) {
                return show_rescue_plan(*running, *rescuer, r);
              }));
+  /// POST /admin/v1/rescue
+  /// With `{"plan":"…","adopt":false,"recreate":false,"timeout_ms":60000}`, carries out that plan.
+  /// It fails with `refused`, and changes nothing, if the node would now make another one. The
+  /// rescue of the directory may show a survivor further groups. They are rescued too, but no other
+  /// node is given up, and no other group adopted or recreated.
+  ///
+  /// The response has [the form of a backup's](#the-backup-stream), with the kinds `w`, `z` and
+  /// `f`, and `r` with `{"rescued":12}` for its progress. Nothing changes before the first `r`. `z`
+  /// has the rescued `groups`, `abandoned`, `paused`, `failed` and `failures` as in the plan, and
+  /// the `outcomes` with their `summary` and `warnings`. The rescue ends early when the client
+  /// disconnects, or after `timeout_ms` without progress.
   routes.add("POST", "/admin/v1/rescue",
              streaming_route(rescuing, [running, rescuer](const auto& body, const auto& send) {
                return carry_out_plan(*running, *rescuer, body, send);

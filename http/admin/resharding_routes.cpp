@@ -64,11 +64,23 @@ std::function<void()> add_resharding_routes(router& routes, const std::shared_pt
   constexpr const char* path = "/admin/v1/apps/{app}/resharding";
   const auto via = groups::resharder::start(running);
   if (!via) return [] {};
+  /// GET /admin/v1/apps/{app}/resharding
+  /// Returns the current count as `shards`, and the last `attempt` with its `state`, `new_shards`
+  /// and `message`. `awaited` has each `node` that has not finished, with its `read_bytes`.
+  ///
+  /// `state` is `none` before the first attempt. From `building` it goes to `starting` and `done`,
+  /// or to `cancelling` and `cancelled`.
   routes.add("GET", path, blocking_route(work, [via](const auto& r) {
                return show_resharding(*via, r.captured);
              }));
+  /// POST /admin/v1/apps/{app}/resharding
+  /// Checks the nodes and begins to change the count to `shards`, or with `dry_run=true` only
+  /// checks. It returns `data_bytes`, the most `disk_bytes` that a node needs, and the estimated
+  /// `pause_ms`. Only one app builds at a time, because each needs the nodes' free space.
   routes.add("POST", path,
              blocking_route(work, [via](const auto& r) { return start_resharding(*via, r); }));
+  /// DELETE /admin/v1/apps/{app}/resharding
+  /// Cancels the attempt, and responds like `GET`.
   routes.add("DELETE", path, blocking_route(work, [via](const auto& r) {
                const auto why = groups::abort_resharding(*via, r.captured);
                return why.code == error_code::ok ? show_resharding(*via, r.captured)

@@ -53,7 +53,12 @@ void add_settings_routes(router& routes, const view_ptr& view, const access_serv
       call->respond(json_answer(body));
     });
   };
+  /// GET /console/modules
+  /// Returns the names of the `modules`, and their console `pages` with `title` and `path`.
   add_constant("/console/modules", modules_of(extensions));
+  /// GET /admin/v1/settings
+  /// Returns the `values` and `fingerprints` of the
+  /// [settings that must match](docs/reference/conventions.md#dependencies).
   add_constant("/admin/v1/settings",
                {{"values", options.shared.values}, {"fingerprints", options.shared.fingerprints}});
   routes.add("GET", "/nacos/v1/console/server/state",

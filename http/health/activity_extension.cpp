@@ -188,6 +188,68 @@ extension activity_extension(const std::shared_ptr<groups::neighbours>& peers,
   });
   extension added;
   added.add_routes = [peers, serve, self = from.self](router& routes, const guard&) {
+    /// GET /admin/v1/activity
+    /// Returns every node's calls, backlog and recent events. The node asks the connected nodes,
+    /// and waits up to a second. The response has its `time_ms`, the `nodes` that responded, and
+    /// the ids of the `missing` ones.
+    ///
+    /// Each node has its `id`, `uptime_ms`, `events`, a `total`, and the same counts for each of
+    /// the `apps`. Counts and events are kept in memory, and start again with the process.
+    ///
+    /// - `calls`: calls by latency, with one count up to each of the response's `bounds_ms`, and
+    ///   one for slower calls.
+    /// - `errors`: calls that got 429 or a 5xx status other than 501, and handlers and effect
+    ///   attempts that threw.
+    /// - `backlog`: the messages and effects that wait now in the shards that the node leads.
+    ///
+    /// An app's calls are its commands and queries over HTTP. The total adds key-value and Nacos
+    /// requests. It omits watches, lists of keys or actors, administration and the native client. A
+    /// node's `writes` has the form of `calls`. It counts the writes of all groups that the node
+    /// has led, by the time from their arrival until they were applied.
+    ///
+    /// An event has a `kind`, `value`, `subjects`, `count`, and the times of its first and last
+    /// occurrence, `time_ms` and `last_ms`. If an event repeats the latest `value` of its type
+    /// within 5 s, the node only raises the count and adds the subject. There can be thousands of
+    /// elections or of changes to a kind's groups, so they are counted in one event until 30 s pass
+    /// without one. A node keeps the last 20 events of each type:
+    ///
+    /// - `start`: the node started. The value is its version.
+    /// - `disconnect`, `reconnect`: its connection to the peer with this id closed, or opened
+    ///   again.
+    /// - `election`: it became the leader of the subjects. The value is the former leader's id, if
+    ///   known, and `pause_ms` is the longest pause.
+    /// - `created`, `removed`, `repaired`, `moved`: that happened to a kind's groups while the node
+    ///   led the directory. The value is the kind.
+    /// - `move`: its planner started or cancelled a move. The value is the log message.
+    /// - `version`: as a leader, it activated this version of some apps or groups.
+    /// - `level`: the feature level rose to this value.
+    /// - `command`: it accepted a change under `/admin/v1`, or of an account. The value is the
+    ///   method and the path, without parameters, and the subjects are users.
+    ///
+    /// There is no `command` event for sign-outs, membership checks, text for processors and its
+    /// sessions, or the transfer of a backup. A kind's group gets no `command` for its creation or
+    /// removal, no `move`, and no `election` for its first leader.
+    ///
+    /// #### One group's replicas
+    ///
+    /// With `group=NAME`, each node also has a `replica`, which is `null` if the node has none. The
+    /// request does not wake a quiesced group. A replica has the
+    /// [fields of a group](#a-nodes-replicas), and two more:
+    ///
+    /// - `quiesced`: the replica's timers are stopped, because the group is idle.
+    /// - `leader_changes`: the last changes that this node has seen, newest first. Each has the new
+    ///   `term`, the node ids `from` and `to`, the `pause_ms`, and the `time_ms` of its end.
+    ///
+    /// A change is a leader in a later term, so `from` equals `to` after a re-election. The first
+    /// leader that a replica learns of after its start does not count as a change. A node keeps the
+    /// last 20,000 changes of all groups together, in memory.
+    ///
+    /// The pause starts at the replica's last message from the former leader, or on that leader
+    /// from any member. So it includes the election timeout, and up to one heartbeat interval from
+    /// before the failure. A quiesced group sends no messages, so its pause starts when the node
+    /// lost contact with the leader's node, or else when the replica wakes. It ends when the
+    /// replica learns of the new leader. A node that was partitioned measures its own absence, so
+    /// prefer the record of the node `to`, as the console does.
     routes.add(
         "GET", "/admin/v1/activity", [peers, serve, self](const exchange_ptr& call, const auto&) {
           groups::ask_all(*peers, self, groups::asked_nodes::connected, activity_part,

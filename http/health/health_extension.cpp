@@ -133,6 +133,17 @@ class finding_counts : public std::enable_shared_from_this<finding_counts> {
 extension health_extension(const surveyor_ptr& surveyor) {
   extension added;
   added.add_routes = [surveyor](router& routes, const guard&) {
+    /// GET /admin/v1/health
+    /// Returns the cluster's `status`, its [`findings`](docs/reference/health.md) and its `nodes`.
+    /// A node has its `id`, `state`, `address`, `version`, `commit`, `zone`, whether it has
+    /// `reported`, and its `protection`. That has the settings `auth`, `auth_clients` and
+    /// `tls_mode`, or is `null` if the node has not reported.
+    ///
+    /// A finding has its `kind`, `severity`, `topic`, whether it is a `notice`, the `evidence` and
+    /// the `remedy`. `commands` lists each `command` of the remedy in order, and whether it is
+    /// `destructive`. A finding about several nodes or groups has the first in `node` or `group`,
+    /// and may list up to 256 `groups`. One that names an actor or a run of its `app` has it as
+    /// `actor`, in the form `TYPE/KEY`.
     routes.add("GET", "/admin/v1/health", [surveyor](const exchange_ptr& call, const auto&) {
       surveyor->survey(false, [call](const health::survey& seen, const health::verdict& verdict) {
         call->respond(describe_health(seen, verdict));
@@ -140,6 +151,10 @@ extension health_extension(const surveyor_ptr& surveyor) {
     });
     add_overview_route(routes, surveyor);
     add_outage_route(routes, surveyor);
+    /// GET /admin/v1/nodes/{id}/can-stop
+    /// Returns `can_stop`, `current`, `cluster_size`, and the `obstacles` to a
+    /// [restart](docs/how-to/upgrade.md#rolling-restart). The id may be `any`, and `ignore=NAME`
+    /// may repeat.
     routes.add("GET", "/admin/v1/nodes/{id}/can-stop",
                [surveyor](const exchange_ptr& call, const std::string& id) {
                  show_stop(surveyor, call, id);

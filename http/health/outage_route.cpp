@@ -98,6 +98,54 @@ void show_outage(groups::health_surveyor& surveyor,
 
 void add_outage_route(router& routes, const std::shared_ptr<groups::health_surveyor>& surveyor) {
   const auto in_progress = std::make_shared<outage_request_count>();
+  /// GET /admin/v1/outage
+  /// Says which nodes are or were absent, and which groups lacked a leader because of that. The
+  /// console's map and `troupectl local` show it. It needs no quorum and wakes no group. This is
+  /// the response after node 1 was killed:
+  ///
+  /// ```json
+  /// {"nodes": [{"id": 1, "state": "unreachable", "since_ms": 1800000000000, "absent_ms": null}],
+  ///  "reachable": [2, 3], "majority": true, "leaderless": 0, "recovered": 1,
+  ///  "new_leaders": [{"id": 2, "count": 1}], "longest_pause_ms": 120,
+  ///  "replicas_rebuilt": 0, "replicas_left": 0,
+  ///  "groups": [{"name": "kv", "quorum": true, "leader": 2, "term": 3, "paused_ms": 120}]}
+  /// ```
+  ///
+  /// - `nodes`: each member that is `unreachable`, and for ten minutes those that are `back` and
+  ///   were absent when the last node was lost. If that last one has been `removed`, it is listed
+  ///   until ten minutes after its loss.
+  /// - `since_ms`, `absent_ms`: when such a node was lost, by the responding node's clock, and for
+  ///   how long if it is back.
+  /// - `reachable`, `majority`: the members on the responding node's side, and whether they are
+  ///   more than half. If not, the others may be serving without them.
+  /// - `leaderless`: how many groups have no leader, or no majority of their voters, on that side
+  ///   now.
+  /// - `recovered`, `new_leaders`: how many others have lacked a leader because of `nodes`, and how
+  ///   many of those each node took over.
+  /// - `longest_pause_ms`: the longest of their pauses, once no group is `leaderless`.
+  /// - `replicas_rebuilt`, `replicas_left`: the unreachable nodes' replicas of apps and kinds that
+  ///   other nodes have replaced, and the rest.
+  /// - `groups`: the first `limit` of these groups, by default 50. The leaderless ones come first,
+  ///   and then the others by their last pause, longest first.
+  ///
+  /// A node is absent while none of the nodes that stayed together reaches it, so one broken link
+  /// is no outage. It is lost when its connections close, or at its last response if it hangs. That
+  /// may be up to a fifth of the election timeout before it stopped. If a partition has split the
+  /// cluster into halves, either one counts as absent afterwards.
+  ///
+  /// A pause starts when the group's leader is lost, or loses the majority of the voters. It ends
+  /// with the election of a `leader` in `term`, or when the same leader has its majority again. So
+  /// it includes the time to notice the failure, and the time for which an idle group waited to be
+  /// woken. Transfers of leadership do not count, and nor does a loss of the majority that no
+  /// replica noticed.
+  ///
+  /// Nodes keep a limited history in memory. A time that no running node remembers is `null`.
+  /// `recovered` and `longest_pause_ms` are `null`, and `new_leaders` is empty, if some pauses may
+  /// be unknown. That is so while a reachable node runs 0.6.0 or has not reported, and if a node
+  /// that stayed has forgotten a part of the outage.
+  ///
+  /// Durations come from the nodes' monotonic clocks, which stand still while a machine is
+  /// suspended. Once such a node is back, its absence may therefore seem shorter than it was.
   routes.add("GET", "/admin/v1/outage",
              [surveyor, in_progress](const exchange_ptr& call, const std::string&) {
                show_outage(*surveyor, in_progress, call);

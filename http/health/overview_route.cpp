@@ -315,6 +315,58 @@ response describe_overview(const health::survey& seen, const overview_query& que
 }  // namespace
 
 void add_overview_route(router& routes, const std::shared_ptr<groups::health_surveyor>& surveyor) {
+  /// GET /admin/v1/overview
+  /// Describes all groups except the directory, from the same reports as the health. It needs no
+  /// quorum and wakes no group. Its time grows with the groups, but its size does not. It takes
+  /// these parameters:
+  ///
+  /// - `of`: a kind or an app, to which `nodes` and the lists are limited; `unknown_group` if there
+  ///   is none.
+  /// - `name`: the whole name of one group.
+  /// - `contains`: a part of the name, in upper or lower case.
+  /// - `only`: `missing_replica`, `leaderless` or `moving`.
+  /// - `offset`, `limit`: the page of `groups`; by default the first 50, and at most 500.
+  ///
+  /// The response has these members:
+  ///
+  /// - `placement`, `replicas`, `current`: the mode, the voters per group, and whether the
+  ///   directory's leader has reported.
+  /// - `total`, `kinds`, `apps`: the counts `groups`, `missing_replica`, `leaderless`, `moving`,
+  ///   `bytes` and `writes_per_second`. A kind or an app also has its `name`.
+  /// - `waits`: what the planner waits for, with `reason`, `node`, the `count` of groups, and the
+  ///   first five `groups`.
+  /// - `nodes`: `id`, `state`, `zone`, `weight`, `joining`, `draining`, `lost`, `disk_bytes` and
+  ///   `disk_free_bytes`; the counts `replicas`, `leaders`, `arriving`, `leaving`, `bytes`,
+  ///   `catching_up` and `entries_behind`.
+  /// - `matching`, `groups`: how many groups pass `name`, `contains` and `only`, and one page of
+  ///   them.
+  /// - `largest`, `busiest`, `fullest`: up to ten groups each, regardless of those three
+  ///   parameters. The fullest use the largest part of a quota.
+  ///
+  /// A group has its `name`, `leader`, `voters`, `bytes` and `writes_per_second`. Where they apply,
+  /// it also has its `kind` or `app`, `learners`, the voters that are `out_of_service`, the reason
+  /// of its `move` with the nodes `arriving` and `leaving`, and the flags `missing_replica` and
+  /// `leaderless`. These show the present moment, so a group is `leaderless` during every election
+  /// but its first.
+  ///
+  /// If its leader has reported, a group with a limit has a `quota`: `size_max` with `size` and
+  /// `size_exact`, and `write_rate_max` with `write_rate`. The members that are `catching_up` also
+  /// need the leader's report. Such a member works, but has not applied all committed entries, and
+  /// one of these holds:
+  ///
+  /// - It has not loaded its state, or receives a snapshot.
+  /// - Its node is not ready because of this group or its kind.
+  /// - It is over 10,000 entries behind. A smaller lag is usual in a busy group.
+  ///
+  /// A node's `catching_up` counts those replicas, and `entries_behind` the entries that they have
+  /// yet to apply. The latter is `null` if one of them is behind the leap of a
+  /// [rescue](docs/internals/backup.md#rescue).
+  ///
+  /// `bytes` estimates the size of one replica. Only a leader measures it, so a group without one
+  /// is `unmeasured` and has 0. The counts and the nodes say how many of their groups are
+  /// `unmeasured`. `writes_per_second` counts committed entries, which include the few that Raft
+  /// adds, since an earlier request to the same node. It is `null` if there was none between a
+  /// second and a minute ago.
   routes.add("GET", "/admin/v1/overview",
              [surveyor, rates = std::make_shared<shared_rates>()](const exchange_ptr& call,
                                                                   const std::string&) {

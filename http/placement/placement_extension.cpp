@@ -328,32 +328,121 @@ void show_cluster_members(const source_ptr& from, const exchange_ptr& call) {
 }
 
 void add_placement_routes(router& routes, const source_ptr& from) {
+  /// GET /admin/v1/members
+  /// Shows the cluster's members, and how many groups have yet to follow. It needs a quorum in the
+  /// directory, and lists no members with placement.
+  ///
+  /// ```json
+  /// {"members":[{"id":1,"voter":true},{"id":2,"voter":true},{"id":4,"voter":false}],
+  ///  "groups_left":2,"example":"tenant:acme"}
+  /// ```
   routes.add("GET", "/admin/v1/members", [from](const exchange_ptr& call, const std::string&) {
     show_cluster_members(from, call);
   });
+  /// POST /admin/v1/members
+  /// Makes the body's `changes` in all groups, or with `?group=NAME` in one. It takes one step, and
+  /// returns `change_pending` with what it waits for until every group has followed. Repeat it with
+  /// `resume=true`, which skips the comparison of a known node's address. Removing a node that is
+  /// no member succeeds. With `explicit`, only the groups without an `app` stay joint.
   routes.add("POST", "/admin/v1/members", [from](const exchange_ptr& call, const std::string&) {
     change_cluster_members(from, call);
   });
+  /// GET /admin/v1/placement
+  /// Returns the placement:
+  ///
+  /// ```json
+  /// {"mode":"running","replicas":3,"repair_after_ms":300000,"current":true,"converged":false,
+  ///  "nodes":[{"id":1,"address":"192.0.2.1:7101","zone":"a","weight":1,"state":"up",
+  ///            "draining":true,"shards":12,"leaders":4,"bytes":7340032,
+  ///            "disk_free_bytes":85899345920}],
+  ///  "apps":[{"name":"shop","shards":16,"nodes":[1,2,3,4],"version":1,"highest_version":1,
+  ///           "blocked_by":[]}],
+  ///  "groups":[{"name":"shop:3","app":"shop","voters":[2,3,4],"learners":[],"leaving":[1],
+  ///             "retiring":[],"converged":false,
+  ///             "move":{"reason":"node_draining","message":"a node is draining","from":[1],
+  ///                     "to":[4],"age_ms":840},
+  ///             "faults":[],"leader":2,"caught_up":[1,2,3],"bytes":611669}]}
+  /// ```
+  ///
+  /// - `mode`: `disabled`, `running` or `paused`.
+  /// - `current`: false if the directory has no quorum, or with `consistency=local`. The response
+  ///   may then be stale.
+  /// - `converged`: every group has its desired members, and no node that is up has a replica left
+  ///   to delete.
+  /// - A node's `state`: `joining` if it was added but has not connected yet; `up`;
+  ///   [`down` or `lost`](docs/concepts/groups.md#placement); `unknown` if it is recorded as up,
+  ///   but no node that reported reaches it.
+  /// - An app's `nodes` and `blocked_by`: the nodes that register it; those of them that do not
+  ///   support `highest_version`, the highest that any does.
+  /// - `voters`, `learners`: the desired members. `leaving` ones are still members, and `retiring`
+  ///   ones await deletion.
+  /// - `faults`: `missing_replica` if a voter is down, or there are too few; `zone_majority` if one
+  ///   of three or more zones holds a majority; `misplaced` if a replica is where its kind allows
+  ///   none.
+  /// - `leader`, `caught_up`, `bytes`, `leaders`, `disk_free_bytes`: from the nodes' reports, which
+  ///   take up to 2 s. They are `null` if there is none, and with `consistency=local`.
+  ///
+  /// `groups` includes `cluster:directory`. `app` is `null` for a group that is on every node. A
+  /// node's `shards`, `leaders` and `bytes` count the groups of kinds as well as shards, but no
+  /// other groups. If there are `kinds`, they are listed like `apps`, but without `shards`. One
+  /// with its own replicas or zones has them as `placement`, and one with limits as `quota`.
   routes.add("GET", "/admin/v1/placement",
              [from](const exchange_ptr& call, const std::string&) { show_placement(from, call); });
+  /// GET /admin/v1/placement/plan
+  /// Returns what the planner would do now, and changes nothing. A plan has `moves` with `group`,
+  /// `from` and `to`; `cancellations` with `group`; `transfers` of leadership with `group`, `from`
+  /// and `to`; and `waits` with `group` and `node`, which may be `null`. Each has a `reason` to
+  /// [move](#reasons-for-moves) or to [wait](docs/reference/errors.md#placement), and a `message`.
+  ///
+  /// `settled` means that the planner has all reports and no replica to move now. `health` lists
+  /// each `node` whose `state` it must record first.
   routes.add("GET", "/admin/v1/placement/plan", [from](const exchange_ptr& call, const auto&) {
     survey_cluster(from, call, [](const auto& seen) { return json_answer(describe_plan(seen)); });
   });
+  /// GET /admin/v1/nodes/{id}/drain
+  /// Returns `draining`, `done`, `groups_left`, `leaders_left`, and the `obstacles` to a drain,
+  /// each with a `reason` and a `message`.
   routes.add("GET", "/admin/v1/nodes/{id}/drain", drain_check(from));
+  /// PUT /admin/v1/nodes/{id}
+  /// With `{"address":"192.0.2.4:7101"}`, adds a node, which need not be running yet.
   routes.add("PUT", "/admin/v1/nodes/{id}", membership_change(from, from->add_node));
+  /// DELETE /admin/v1/nodes/{id}
+  /// Removes the node. With placement that drains it, so check the drain's `obstacles` first. It
+  /// fails with `refused` while a group is
+  /// [unregistered](docs/how-to/upgrade.md#remove-a-processor) on all nodes, unless `ignore=NAME`
+  /// names it.
   routes.add("DELETE", "/admin/v1/nodes/{id}", node_removal(from, from->remove_node));
+  /// POST /admin/v1/nodes/{id}/replace
+  /// Removes a node that lost its data, and adds it again, optionally at another `address`.
+  /// Unregistered groups stop it as they stop a removal.
   routes.add("POST", "/admin/v1/nodes/{id}/replace", node_removal(from, from->replace_node));
 
   const auto add = [&](const char* method, const char* path, command_maker make) {
     routes.add(method, path, directory_change(from, make));
   };
+  /// POST /admin/v1/placement/enable
+  /// With `{"replicas":3,"repair_after_ms":300000}`, enables placement permanently, or changes
+  /// these settings. A missing field keeps its value.
   add("POST", "/admin/v1/placement/enable", enable_command);
+  /// POST /admin/v1/placement/pause
+  /// POST /admin/v1/placement/resume
+  /// These stop and resume the planner. Moves in progress finish.
   add("POST", "/admin/v1/placement/pause", pause_command<true>);
   add("POST", "/admin/v1/placement/resume", pause_command<false>);
+  /// POST /admin/v1/nodes/{id}/drain
+  /// DELETE /admin/v1/nodes/{id}/drain
+  /// These start and cancel moving all replicas and leaders off the node.
   add("POST", "/admin/v1/nodes/{id}/drain", drain_command<true>);
   add("DELETE", "/admin/v1/nodes/{id}/drain", drain_command<false>);
+  /// POST /admin/v1/groups/{group}/move
+  /// Moves one voter with `{"from":1,"to":4}`, or names all of them with `{"voters":[2,3,4]}`.
   add("POST", "/admin/v1/groups/{group}/move", move_command);
+  /// DELETE /admin/v1/groups/{group}/move
+  /// Cancels the group's move.
   add("DELETE", "/admin/v1/groups/{group}/move", cancel_move_command);
+  /// DELETE /admin/v1/apps/{app}
+  /// Deletes an app with all its data, and returns `{"accepted":true}`. It fails with `refused`
+  /// while a running node's program has the app, but not while workers run.
   add("DELETE", "/admin/v1/apps/{app}", remove_app_command);
 }
 

@@ -179,6 +179,14 @@ response console_unavailable(const refusal& why) {
 void add_service_console_routes(router& routes, const view_ptr& view, const nacos_parts& parts) {
   const auto services = parts.naming.catalogue;
   const auto accounts = parts.access.accounts;
+  /// GET /admin/v1/naming/services
+  /// Lists the services of a `namespace` that the user may read. `name` and `group` select those
+  /// that contain the text, and `unhealthy=true` those with an unhealthy instance or only disabled
+  /// ones. `page` starts at 1, and `size` is 50 by default.
+  ///
+  /// Returns the namespace's `total` of services, its `instances` and how many are `unhealthy`, the
+  /// number of `matching` services, and one page as `services`. Each has `group`, `name`,
+  /// `ephemeral`, and the counts `hosts`, `healthy` and `enabled`.
   routes.add("GET", "/admin/v1/naming/services",
              [services, accounts](const exchange_ptr& call, const std::string&) {
                post_aside(
@@ -187,6 +195,10 @@ void add_service_console_routes(router& routes, const view_ptr& view, const naco
   const request_step show = [services, accounts](const caller& to) {
     post_aside(to.call, [services, accounts, to] { show_service(to.call, *services, *accounts); });
   };
+  /// GET /admin/v1/naming/service
+  /// Returns the service with this `namespace`, `group` and `name` as in the list, or 404. It also
+  /// has `created_by_user`, `protect_threshold`, `metadata`, its `clusters` with their checks, and
+  /// each instance in `hosts`.
   routes.add("GET", "/admin/v1/naming/service",
              [with = std::make_shared<naming_catch_up>(view, parts.naming), show](
                  const exchange_ptr& call, const std::string&) {
