@@ -1,9 +1,28 @@
 # Debian packages. `cpack` in a build directory creates troupe_….deb, with the programs and their
 # services, and troupe-dev_….deb, with the library. Either can be installed alone, so both have the
 # manual, laid out as in the sources to keep its links working.
+find_package(Python3 COMPONENTS Interpreter)
+if(NOT Python3_FOUND)
+  message(STATUS "Without Python, the installed manual lacks its generated pages")
+endif()
+function(troupe_install_generated_pages package component)
+  set(program "")
+  if(TARGET troupectl)
+    set(program "$<TARGET_FILE:troupectl>")
+  endif()
+  if(Python3_FOUND)
+    install(CODE "
+      set(python \"${Python3_EXECUTABLE}\")
+      set(troupectl \"${program}\")
+      set(manual \"\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_DATADIR}/doc/${package}\")
+      include(\"${PROJECT_SOURCE_DIR}/cmake/InstallManual.cmake\")" COMPONENT ${component})
+  endif()
+endfunction()
+
 install(FILES README.md LICENSE SECURITY.md DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe-dev)
 install(DIRECTORY deploy docs examples DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe-dev
-        REGEX "/(build|node_modules|__pycache__|\\.venv)$" EXCLUDE)
+        REGEX "/(build|node_modules|__pycache__|\\.venv)$" EXCLUDE PATTERN "*.md.in" EXCLUDE)
+troupe_install_generated_pages(troupe-dev development)
 # The licences of the libraries whose headers put code into both packages. These files
 # exist only on Debian and its derivatives.
 foreach(library libboost-dev libcaf-dev libcli11-dev libfmt-dev libmsgpack-cxx-dev libspdlog-dev
@@ -20,7 +39,9 @@ if(TARGET trouped)
   install(FILES README.md CHANGELOG.md LICENSE SECURITY.md
           DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe
           COMPONENT programs)
-  install(DIRECTORY deploy docs DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe COMPONENT programs)
+  install(DIRECTORY deploy docs DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/troupe COMPONENT programs
+          PATTERN "*.md.in" EXCLUDE)
+  troupe_install_generated_pages(troupe programs)
   install(DIRECTORY deploy/grafana deploy/prometheus
           DESTINATION ${CMAKE_INSTALL_DATADIR}/troupe COMPONENT programs)
   install(CODE "

@@ -32,7 +32,7 @@ SUITES = {
     "durable_compiler": ["tests/*/compile_*_test.py", "tests/durable/typed/declarations.hpp"],
     "durable_processes": ["tests/durable/processes/*", "tests/process/sharded_bank.cpp",
                           "examples/shop/"],
-    "pages": ["tests/docs/", "docs/"],
+    "pages": ["tests/docs/program_pages_test.py", "docs/", "bench/"],
     "routes": ["tests/process/http_limits_test.py", "tests/process/watchers_test.py"],
     "script": ["tests/raft/"],
     "simulation_cluster": ["tests/cluster/simulation/*"],
@@ -57,7 +57,7 @@ SDK_CHECKS = {
 }
 # What an installation contains, and what the commands of the manual can reach.
 INSTALLED = ["docs/", "sdk/", "examples/", "deploy/", "scripts/package/", "scripts/demo_shop.py",
-             "README*.md", "CHANGELOG.md", "SECURITY.md"]
+             "scripts/site/generated_pages.py", "README*.md", "CHANGELOG.md", "SECURITY.md"]
 
 
 def row(part: list[str]) -> list[str]:

@@ -16,7 +16,7 @@ from collections.abc import Iterable
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 TABLE = "tests/relevant.txt"
-MODULE_FOLDERS = ("tests/process", "tests/sdk", "tests/clients/plain")
+MODULE_FOLDERS = ("tests/process", "tests/sdk", "tests/clients/plain", "scripts/site")
 OTHER_PROGRAMS = ("troupe-simulator", "troupe-bench", "troupe-bench-nacos", "troupe_check_history")
 SANITIZED_SUITES = ("routes", "corpus")
 STATIC_SUITES = ("tidy", "docs")

@@ -3,14 +3,16 @@
 
 SITE=build/site/html
 
+# build_site [TROUPECTL]: ./test site needs no build, so its site lists no commands and settings.
 build_site() {
   require_tools python3 node
   install_packages packages-site.txt
-  python3 scripts/site/build_site.py
+  python3 scripts/site/build_site.py "$@"
 }
 
+# run_site TROUPECTL
 run_site() {
-  build_site || die "the site could not be built"
+  build_site "$1" || die "the site could not be built"
   say "The site is in $SITE. To read and search it at http://127.0.0.1:8000/, run:"
   say "  python3 -m http.server --bind 127.0.0.1 --directory $SITE"
 }

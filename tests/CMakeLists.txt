@@ -304,7 +304,8 @@ if(Python3_FOUND)
   troupe_static_test("docs: what comments cite is there" nacos/citations_test.py)
   troupe_static_test("docs: the reference check detects broken links" docs/references_test.py)
   troupe_static_test("docs: what the pages refer to exists" docs/references.py)
-  troupe_static_test("docs: every error code is documented" docs/error_codes.py)
+  troupe_static_test("docs: the generated pages have every error, finding, metric and route"
+                     docs/generated_pages_test.py)
   troupe_static_test("docs: the differences from Nacos are those of the differential test"
                      docs/nacos_differences.py)
   troupe_static_test("docs: the manual uses standard terms" docs/vocabulary.py)
@@ -330,14 +331,10 @@ if(Python3_FOUND)
                      durable/typed/compile_warnings_test.py ${CMAKE_CXX_COMPILER})
 
   if(TROUPE_APPS)
-    add_executable(print_settings docs/print_settings.cpp)
-    target_link_libraries(print_settings PRIVATE troupe_nacos_settings)
-    add_dependencies(unsanitized print_settings troupectl)
-    troupe_suite(pages print_settings troupectl)
-    troupe_python_test("pages: the page of commands shows those of troupectl"
-                       docs/commands_page.py $<TARGET_FILE:troupectl>)
-    troupe_python_test("pages: the page of settings shows those of trouped"
-                       docs/settings_page.py $<TARGET_FILE:print_settings>)
+    add_dependencies(unsanitized troupectl)
+    troupe_suite(pages troupectl)
+    troupe_python_test("pages: the commands and the settings are generated from troupectl"
+                       docs/program_pages_test.py $<TARGET_FILE:troupectl>)
   endif()
 endif()
 

@@ -2,11 +2,15 @@
 
 import pathlib
 import re
+import sys
 import urllib.parse
 from collections.abc import Iterator
 from typing import NamedTuple
 
 from comparison.growth_data import HASH, NO_CHECKER, Request
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" / "site"))
+import generated_pages  # noqa: E402
 
 DOCS = pathlib.Path(__file__).resolve().parents[2] / "docs"
 # The methods of one path are called in this order, so a deletion undoes a creation.
@@ -18,7 +22,8 @@ NOT_TIMED = {
     r"|DELETE /admin/v1/groups/|troupectl (leader|member (?!list)|rescue|restore"
     r"|group (remove|pin|unpin|skip|set-aside|keep|reset-time)|app (start|reset-time)"
     r"|placement kind)"
-    r"|POST .*/set-aside|troupectl (app (pause$|reshard)|erase)": "changes the cluster",
+    r"|POST .*/(set-aside|pin|keep|erasure|forget-events)$|/import/config$"
+    r"|troupectl (app (pause$|reshard)|erase)": "changes the cluster",
     r"PUT /admin/v1/groups/[^/]*$|/kinds/|troupectl group create": "timed by bench/group_churn",
     r"POST /admin/v1/level|troupectl finish-upgrade": "reads no data",
     r"(POST|PUT|DELETE) /admin/v1/(placement|nodes)/|/move$|troupectl (placement (enable|pause"
@@ -27,6 +32,8 @@ NOT_TIMED = {
     r"|troupectl (app (retry|drop)|import)": "cannot be repeated on the same data",
     r"troupectl (actor (pause|resume|purge|delete|cancel-timer)|app (paused|resume|cancel-effect))":
         "needs an actor with waiting work",
+    r"POST .*/(resume|purge|delete)-actor$": "needs an actor with waiting work",
+    r"/admin/v1/(import/user|naming/)": "timed with other parameters",
     r"POST .*-runs$": "acts on one bounded page of a list of actors",
     r"GET .*/journal$": "reads one bounded page of one run",
     r"troupectl workflow ": "timed as troupectl actor list and actor call",
@@ -139,20 +146,17 @@ def documented_routes() -> Iterator[tuple[str, str]]:
         words = re.sub("[`,]", "", row).split()
         yield from ((method, f"/nacos{path}") for path in words if path.startswith("/")
                     for method in words if method in METHODS)
-    pages = read("reference/http.md") + read("specification/administration.md")
-    for method, path in re.findall(r"`(GET|PUT|POST|DELETE) (/[^`?]*)", pages):
+    yield from generated_pages.described_routes()
+    for method, path in re.findall(r"`(GET|PUT|POST|DELETE) (/[^`?]*)", read("reference/http.md")):
         if path.startswith(("/{type}", "/openapi")):
             yield method, "/actors/v1/{app}" + path
-        elif path.startswith(("/actors", "/admin", "/console", "/health", "/kv")):
-            yield method, path  # the others are accounts, which the Nacos routes include
-            if path.endswith(("/members", "}/rescue")):
-                yield "POST", path
+        elif path.startswith(("/actors", "/kv")):
+            yield method, path  # the other pages have the rest
 
 
-def documented_commands() -> Iterator[str]:
-    for name in re.findall(r"^(?:- )?`([a-z-]+(?: [a-z-]+)?)[^`]*`: ",
-                           read("reference/commands.md"), re.M):
-        yield f"troupectl {name}"
+def documented_commands(troupectl: str | None) -> Iterator[str]:
+    for command in generated_pages.all_commands(troupectl) if troupectl else ():
+        yield f"troupectl {command.name}"
 
 
 def read(page: str) -> str:
@@ -163,8 +167,9 @@ def reason_not_to_time(name: str) -> str | None:
     return next((why for pattern, why in NOT_TIMED.items() if re.search(pattern, name)), None)
 
 
-def plan() -> tuple[list[list[Case]], dict[str, str]]:
-    """The sequences to repeat, and the reason for each route or command that is in none."""
+def plan(troupectl: str | None = None) -> tuple[list[list[Case]], dict[str, str]]:
+    """The sequences to repeat, and the reason for each route or command that is in none.
+    The reasons cover the commands only if `troupectl` is given."""
     left_out = {}
     by_path: dict[str, list[Case]] = {}
     rank = {}
@@ -178,7 +183,7 @@ def plan() -> tuple[list[list[Case]], dict[str, str]]:
         target = re.compile(r"\{.*?\}").sub(lambda found: PLACEHOLDERS[found[0]], path)
         by_path.setdefault(path, []).append(Case(name, Request(method, f"{target}?{query}", body)))
     timed = [command for sequence in COMMANDS for command in sequence]
-    for name in documented_commands():
+    for name in documented_commands(troupectl):
         if not any(command.startswith(name) for command in timed):
             left_out[name] = reason_not_to_time(name) or "missing from growth_cases.py"
     return ([by_path[path] for path in sorted(by_path, key=lambda path: (rank[path], path))]

@@ -4,6 +4,8 @@
 The site has the pages in the root and under docs/, and every file that they link to. Each folder of
 docs/ is a section of the navigation. Its pages come in the order of docs/README.md, and those
 that are not listed there follow by name. The API references are generated from the code.
+
+build_site.py [TROUPECTL]: without that program, the site lists no commands and settings.
 """
 
 import concurrent.futures
@@ -14,6 +16,7 @@ import subprocess
 import sys
 
 import api_references
+import generated_pages
 import site_pages
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -37,7 +40,7 @@ CHINESE = "README.zh-CN.md"
 def manual() -> list[pathlib.Path]:
     """The pages of the sections, in reading order. A folder's README is its first page."""
     places = {path: place for place, path in enumerate(site_pages.converted(ROOT, CONTENTS)[1])}
-    return sorted((path.relative_to(ROOT) for path in ROOT.glob("docs/*/**/*.md")),
+    return sorted((path.relative_to(ROOT) for path in generated_pages.glob(ROOT, "docs/*/**/*.md")),
                   key=lambda path: (len(path.parts), path.name != "README.md",
                                     places.get(path, sys.maxsize), path))
 
@@ -53,7 +56,7 @@ def navigation(pages: list[pathlib.Path]) -> list[object]:
             {"Project": PROJECT}, {"中文": CHINESE}]
 
 
-def copy_with_linked_files(pages: list[pathlib.Path]) -> None:
+def copy_with_linked_files(pages: list[pathlib.Path], troupectl: str | None) -> None:
     shutil.rmtree(SOURCE, ignore_errors=True)
     waiting = list(pages)
     while waiting:
@@ -65,7 +68,7 @@ def copy_with_linked_files(pages: list[pathlib.Path]) -> None:
         if path.suffix in site_pages.IMAGES:
             shutil.copy(ROOT / path, copy)
         else:
-            text, targets = site_pages.converted(ROOT, path)
+            text, targets = site_pages.converted(ROOT, path, troupectl)
             copy.write_text(text, encoding="utf-8")
             waiting += targets
 
@@ -103,10 +106,10 @@ def restrict_search(pages: list[pathlib.Path]) -> None:
     file.write_text(json.dumps(index), encoding="utf-8")
 
 
-def main() -> int:
+def main(troupectl: str | None = None) -> int:
     documents = manual()
     pages = [HOME, CONTENTS, *documents, *map(pathlib.Path, (*PROJECT, CHINESE))]
-    copy_with_linked_files(pages)
+    copy_with_linked_files(pages, troupectl)
     add_generated_files()
     settings = {"INHERIT": str(HERE / "mkdocs.yml"), "docs_dir": str(SOURCE), "site_dir": str(HTML),
                 "theme": {"custom_dir": str(HERE / "theme")}, "nav": navigation(documents)}
@@ -124,4 +127,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(*sys.argv[1:]))

@@ -10,6 +10,8 @@ import pathlib
 import re
 import urllib.parse
 
+import generated_pages
+
 IMAGES = {".png", ".svg"}
 GENERATED = {"build", "node_modules", "__pycache__"}
 FENCE = re.compile(r" *(`{3,})")
@@ -30,20 +32,22 @@ def name_on_site(path: pathlib.Path) -> str:
     return path.as_posix() + ("" if path.suffix in {".md", *IMAGES} else ".md")
 
 
-def markdown_of(root: pathlib.Path, path: pathlib.Path) -> str:
+def markdown_of(root: pathlib.Path, path: pathlib.Path, troupectl: str | None) -> str:
     """A page as it is, a folder as a list of links, and any other file as a block of code."""
     if (root / path).is_dir():
-        names = sorted(entry.name for entry in (root / path).iterdir()
+        names = sorted(entry.stem if entry.name.endswith(".md.in") else entry.name
+                       for entry in (root / path).iterdir()
                        if entry.name not in GENERATED and not entry.name.startswith("."))
         return f"# `{path}/`\n\n" + "".join(f"- [`{name}`]({path.name}/{name})\n" for name in names)
-    text = (root / path).read_text(encoding="utf-8", errors="replace")
     if path.suffix == ".md":
-        return text
+        return generated_pages.read(root / path, troupectl)
+    text = (root / path).read_text(encoding="utf-8", errors="replace")
     fence = "`" * 8
     return f"# `{path}`\n\n{fence}{path.suffix[1:]}\n{text.rstrip()}\n{fence}\n"
 
 
-def converted(root: pathlib.Path, path: pathlib.Path) -> tuple[str, list[pathlib.Path]]:
+def converted(root: pathlib.Path, path: pathlib.Path,
+              troupectl: str | None = None) -> tuple[str, list[pathlib.Path]]:
     """The page for MkDocs, and the files that it links to. A broken link is left for MkDocs."""
     targets = []
 
@@ -53,7 +57,7 @@ def converted(root: pathlib.Path, path: pathlib.Path) -> tuple[str, list[pathlib
         if not found["path"] or urllib.parse.urlsplit(found["path"]).scheme:
             return found[0]
         target = pathlib.Path(os.path.normpath(path.parent / found["path"]))
-        if ".." in target.parts or not (root / target).exists():
+        if ".." in target.parts or not generated_pages.exists(root / target):
             return found[0]
         targets.append(target)
         return f"]({os.path.relpath(name_on_site(target), path.parent)}{found['anchor'] or ''})"
@@ -62,7 +66,7 @@ def converted(root: pathlib.Path, path: pathlib.Path) -> tuple[str, list[pathlib
     is_in_tabs = False
     fence = ""
     padding = ""  # brings the lines of the current list item to LIST_INDENT
-    for line in markdown_of(root, path).splitlines():
+    for line in markdown_of(root, path, troupectl).splitlines():
         if not fence and line in (TABS_BEGIN, TABS_END):
             is_in_tabs = line == TABS_BEGIN
             lines.append("")

@@ -112,7 +112,7 @@ class NeighbourTest(unittest.TestCase):
 
 
 class GrowthTest(unittest.TestCase):
-    def test_each_documented_route_and_command_is_timed_or_has_a_reason(self):
+    def test_each_documented_route_is_timed_or_has_a_reason(self):
         _, left_out = growth_cases.plan()
         self.assertEqual([name for name in left_out if not growth_cases.reason_not_to_time(name)],
                          [])

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """What the documentation refers to exists: files and headings that it links to, and the source
 files that it names in backticks. Each page of the manual is listed in a table of contents.
+Generated pages count like the others, with the text that they have without a build.
 
 references.py [ROOT] prints broken references, and exits with 1 if there are any. In a path in
 backticks, `*`, `…`, a word in capitals and `{a,b}` stand for more than one name.
@@ -14,6 +15,9 @@ import re
 import sys
 import typing
 import urllib.parse
+
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "scripts" / "site"))
+import generated_pages  # noqa: E402
 
 PAGES = ("*.md", "docs/**/*.md", "tests/**/*.md")
 # Their paths in backticks start at their own folder, so only their links are checked.
@@ -52,7 +56,7 @@ def slug(heading: str) -> str:
 
 @functools.cache
 def anchors(page: pathlib.Path) -> frozenset[str]:
-    text = prose(page.read_text(encoding="utf-8"))
+    text = prose(generated_pages.read(page))
     found = set(ANCHOR.findall(text))
     seen: collections.Counter[str] = collections.Counter()
     for heading in HEADING.findall(text):
@@ -68,7 +72,7 @@ def dead_link(page: pathlib.Path, link: str) -> str | None:
     if parts.scheme or parts.netloc:
         return None
     target = page.parent / urllib.parse.unquote(parts.path) if parts.path else page
-    if not target.exists():
+    if not generated_pages.exists(target):
         return f"links to {link}, which does not exist"
     if parts.fragment and target.suffix == ".md" and parts.fragment not in anchors(target):
         return f"links to {link}, but there is no such heading"
@@ -92,7 +96,7 @@ class Tree:
                       if path.suffix in SOURCES}
 
     def has(self, path: str) -> bool:
-        if (self.root / path).exists():
+        if generated_pages.exists(self.root / path):
             return True
         pattern = PLACEHOLDER.sub("*", path)
         return "*" in pattern and any(self.root.glob(pattern.rstrip("/")))
@@ -110,7 +114,7 @@ class Tree:
 
 def check_page(tree: Tree, page: pathlib.Path, has_paths: bool) -> typing.Iterator[Broken]:
     name = page.relative_to(tree.root).as_posix()
-    text = prose(page.read_text(encoding="utf-8"))
+    text = prose(generated_pages.read(page))
 
     def broken(at: int, what: str) -> Broken:
         return Broken(name, text.count("\n", 0, at) + 1, what)
@@ -132,7 +136,7 @@ def unlisted(root: pathlib.Path) -> typing.Iterator[Broken]:
     listed = {(index.parent / link.partition("#")[0]).resolve()
               for index in root.glob("docs/**/README.md")
               for link in LINK.findall(prose(index.read_text(encoding="utf-8")))}
-    for page in sorted(root.glob("docs/*/**/*.md")):
+    for page in generated_pages.glob(root, "docs/*/**/*.md"):
         if page.resolve() not in listed:
             yield Broken(page.relative_to(root).as_posix(), 1, "is not listed in docs/README.md")
 
@@ -140,7 +144,7 @@ def unlisted(root: pathlib.Path) -> typing.Iterator[Broken]:
 def check(root: pathlib.Path) -> typing.Iterator[Broken]:
     tree = Tree(root)
     for pattern in PAGES + PACKAGE_PAGES:
-        for page in sorted(root.glob(pattern)):
+        for page in generated_pages.glob(root, pattern):
             yield from check_page(tree, page, pattern in PAGES)
 
 

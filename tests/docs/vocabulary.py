@@ -13,6 +13,7 @@ import sys
 import typing
 
 import references
+from references import generated_pages
 
 PAGES = ("README.md", "CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md",
          "docs/**/*.md", "tests/README.md",
@@ -59,7 +60,7 @@ def findings(text: str, replacements: dict[str, str]) -> typing.Iterator[tuple[i
 
 
 def matching(root: pathlib.Path, patterns: typing.Iterable[str]) -> set[pathlib.Path]:
-    return {page for pattern in patterns for page in root.glob(pattern)}
+    return {page for pattern in patterns for page in generated_pages.glob(root, pattern)}
 
 
 def main() -> int:
@@ -70,7 +71,7 @@ def main() -> int:
     found = []
     for page in sorted(pages):
         replacements = REPLACEMENTS | LEVELS if page in without_levels else REPLACEMENTS
-        for line, word, replacement in findings(page.read_text(encoding="utf-8"), replacements):
+        for line, word, replacement in findings(generated_pages.read(page), replacements):
             found.append(f'{page.relative_to(root)}:{line}: "{word}": write {replacement}')
     for what in found:
         print(what)

@@ -139,7 +139,7 @@ check "troupe has the programs, services, settings, log rotation and documentati
 LIBRARIES=$(cd "$ROOT" && dirname "$(find usr -name pkgconfig)")
 check "troupe-dev has headers, libraries, package files, the manual and examples" \
   has_files usr/include/troupe/{README.md,processor.hpp,node.hpp,raft/types.hpp} \
-  usr/share/doc/troupe-dev/{docs/reference/cpp.md,examples/tags/tags.hpp} \
+  usr/share/doc/troupe-dev/{docs/reference/{cpp,errors}.md,examples/tags/tags.hpp} \
   "$LIBRARIES/libtroupe_raft.a" "$LIBRARIES/cmake/troupe/troupeConfig.cmake" \
   "$LIBRARIES/pkgconfig/troupe.pc"
 check "both have the licences of the libraries that are compiled in" \

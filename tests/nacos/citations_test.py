@@ -8,7 +8,7 @@ import unittest
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests" / "docs"))
 
-from references import anchors  # noqa: E402  (found through the path above)
+from references import anchors, generated_pages  # noqa: E402  (found through the path above)
 
 SUFFIXES = {".hpp", ".cpp", ".py", ".sh", ".js", ".txt", ".table", ".md", ".yml", ".cmake"}
 # nacos/behaviour#lists, #kinds; the list may continue on the comment's next line.
@@ -39,7 +39,7 @@ class CitationsTest(unittest.TestCase):
         cited = [(path, *found) for path, text in sources() for found in PAGE.findall(text)]
         self.assertGreater(len(cited), 10)
         self.assertEqual([f"{path} cites {page}#{name}" for path, page, name in cited
-                          if not (ROOT / page).is_file()
+                          if not generated_pages.exists(ROOT / page)
                           or (name and name not in anchors(ROOT / page))], [])
 
 

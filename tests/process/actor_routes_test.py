@@ -4,6 +4,7 @@ import http.client
 import json
 import re
 import socket
+import sys
 import unittest
 
 from cluster import Cluster
@@ -11,6 +12,9 @@ from ctl import ctl
 from programs import ROOT, program
 from tls_files import secure
 from waiting import PATIENCE_S, wait_until
+
+sys.path.insert(0, str(ROOT / "scripts" / "site"))
+import generated_pages  # noqa: E402
 
 SHOP = "/actors/v1/shop"
 AUTH = ["--auth", "--auth-token-key", "QUJD" * 16, "--auth-identity-key", "Troupe-Server",
@@ -291,16 +295,18 @@ class ActorRoutesTest(unittest.TestCase):
             wait_until(lambda line=line: f"troupe_app_{line} 1\n" in self.metrics(), line)
         metrics = self.metrics()
         self.assertNotIn("o-1", metrics)
-        page = (ROOT / "docs/specification/administration.md").read_text(encoding="utf-8")
-        routes = [route for route in re.findall(r"`(GET|POST) (/admin/v1/apps[^`?]*)", page)
-                  if not route[1].endswith(("/versions", "/activate"))]  # only for worker apps
+        routes = [(method, path) for method, path in generated_pages.described_routes()
+                  if method != "DELETE" and path.startswith("/admin/v1/apps")
+                  and not path.endswith(("/versions", "/activate"))]  # only for worker apps
         self.assertTrue(routes)
         # A route that needs parameters must name the first one. The others must succeed.
-        needs = {"retry": "id", "drop": "id", "cancel-effect": "id", "pause-actor": "type",
-                 "cancel-timer": "type", "cancel-runs": "type", "journal": "type"}
+        needs = {"retry": "id", "drop": "id", "cancel-effect": "id", "cancel-timer": "type",
+                 "journal": "type"}
         for method, path in routes:
             answer = request(self.node, method, path.replace("{app}", "shop"))
             missing = needs.get(path.rpartition("/")[2])
+            if path.endswith(("-actor", "-runs")):
+                missing = "type"
             if method == "POST" and path.endswith("/resharding"):
                 missing = "shards"
             self.assertEqual(answer.status, 400 if missing else 200, path)

@@ -118,7 +118,7 @@ class MetricsTest(unittest.TestCase):
     def test_queues_are_the_documented_ones_and_show_what_waits(self):
         def used(node, queue):
             return metric(node, f'troupe_queue_used{{queue="{queue}"}}')
-        page = (ROOT / "docs" / "reference" / "metrics.md").read_text().split("| queue |")[1]
+        page = (ROOT / "docs/reference/metrics.md.in").read_text().split("| queue |")[1]
         column = "".join(re.findall(r"^\| (.*?) \|", page.split("##")[0], re.M))
         with Cluster(2, ("--election-timeout-ms", "10000")) as cluster:
             leader, follower = cluster.nodes
