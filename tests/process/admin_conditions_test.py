@@ -2,11 +2,15 @@
 
 import contextlib
 import re
+import sys
 import unittest
 
 from cluster import Cluster
 from programs import ROOT
 from worker_operations_test import register
+
+sys.path.insert(0, str(ROOT / "scripts" / "site"))
+import generated_pages  # noqa: E402
 
 FORM = {"Content-Type": "application/x-www-form-urlencoded"}
 # Their bodies are the data itself, and any field of a Nacos publication.
@@ -16,7 +20,7 @@ READS = {"POST /admin/v1/groups/{}/query"}
 
 
 def documented_changes():
-    text = "".join(page.read_text() for page in (ROOT / "docs").rglob("*.md"))
+    text = "".join(map(generated_pages.read, generated_pages.glob(ROOT, "docs/**/*.md")))
     found = re.findall(r"`((?:POST|PUT|DELETE) /admin/v1/[^` ?]*)", text)
     return {re.sub(r"{\w+}", "{}", route) for route in found} - READS
 
