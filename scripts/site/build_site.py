@@ -2,8 +2,9 @@
 """Builds the manual's site in build/site/html with MkDocs. Any warning fails the build.
 
 The site has the pages in the root and under docs/, and every file that they link to. Each folder of
-docs/ is a section of the navigation. Its pages come in the order of docs/README.md, and those
-that are not listed there follow by name. The API references are generated from the code.
+docs/ is a section of the navigation. Its pages come in the order of docs/README.md or of its own
+README.md, and those that are not listed follow by name. The API references are generated from the
+code.
 
 build_site.py [TROUPECTL]: without that program, the site lists no commands and settings.
 """
@@ -39,7 +40,9 @@ CHINESE = "README.zh-CN.md"
 
 def manual() -> list[pathlib.Path]:
     """The pages of the sections, in reading order. A folder's README is its first page."""
-    places = {path: place for place, path in enumerate(site_pages.converted(ROOT, CONTENTS)[1])}
+    lists = [CONTENTS, *(path.relative_to(ROOT) for path in ROOT.glob("docs/*/README.md"))]
+    linked = (path for page in lists for path in site_pages.converted(ROOT, page)[1])
+    places = {path: place for place, path in enumerate(linked)}
     return sorted((path.relative_to(ROOT) for path in generated_pages.glob(ROOT, "docs/*/**/*.md")),
                   key=lambda path: (len(path.parts), path.name != "README.md",
                                     places.get(path, sys.maxsize), path))
