@@ -4,7 +4,7 @@ if((CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_
    (CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 22))
   message(FATAL_ERROR "Troupe needs GCC 16 or Clang 22, but ${CMAKE_CXX_COMPILER} has version "
           "${CMAKE_CXX_COMPILER_VERSION}. Delete ${CMAKE_BINARY_DIR}, and name a newer compiler in "
-          "CXX or use the portable build of docs/how-to/build.md.")
+          "CXX or use the portable build of docs/how-to/deploy.md.")
 endif()
 
 set(CMAKE_CXX_STANDARD 23)

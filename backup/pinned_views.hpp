@@ -1,5 +1,5 @@
 // pinned_views: the states of this node's groups that a backup has pinned, and their export in
-// parts (docs/specification/log-format.md). Independent of other nodes, and of holds.
+// parts (docs/specification/disk-format.md#backup-file). Independent of other nodes, and of holds.
 //
 // Thread-safe. Bound: `views_max` views, each dropped when it has not been used for `idle_timeout`.
 #pragma once

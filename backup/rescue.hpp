@@ -1,6 +1,6 @@
 // rescue: asks a running node's replica what is left of its group, and makes it continue without
 // the members that it cannot reach (raft/rescue.hpp). Independent of other nodes' logs: the caller
-// must choose the survivor with the most up-to-date one. docs/how-to/recover.md.
+// must choose the survivor with the most up-to-date one. docs/how-to/backup.md#lost-quorum.
 #pragma once
 
 #include <functional>

@@ -154,7 +154,7 @@ using restore_shares = std::map<raft::node_id, std::vector<std::string>>;
 raft::expected<restore_shares, error> share_out(const placement::directory& cluster,
                                                 const restore_plan& plan, raft::node_id self);
 
-/// On disk; see docs/specification/log-format.md.
+/// On disk, as JSON in the folder `restore/` of the data directory.
 std::string encode_plan(const restore_plan& plan);
 /// Accepts only what encode_plan() wrote.
 raft::expected<restore_plan, std::string> decode_plan(std::string_view record);

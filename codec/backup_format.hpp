@@ -1,6 +1,6 @@
-// backup_format: the backup file format of docs/how-to/back-up.md. Each frame's checksum also
-// covers the previous frame, which detects missing, duplicated and reordered frames. Independent of
-// files and of what the records mean.
+// backup_format: the backup file format of docs/specification/disk-format.md. Each frame's checksum
+// also covers the previous frame, which detects missing, duplicated and reordered frames.
+// Independent of files and of what the records mean.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // control: a decision about how a group applies its commands. It is the data of a `control` entry,
 // and the request that an operator's node sends to the node that acts on it. Independent of
-// authorisation. docs/specification/wire-format.md has the bytes.
+// authorisation. control.cpp has the bytes.
 #pragma once
 
 #include <cstdint>

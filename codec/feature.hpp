@@ -189,7 +189,8 @@ enum class feature : std::uint8_t {
   permit_queues = 5,
   /// An attempt keeps its permit until its code has returned, even if its run is terminated.
   held_permits = 5,
-  /// Workers may send the record members of runs.md#attempts-and-repairs, such as offers.
+  /// Workers may send the record members of docs/specification/worker-protocol.md#repairs, such as
+  /// offers.
   extended_records = 5,
   /// A cancellation outlasts restarts and overtakes an end, and a finished run can be stopped.
   run_endings = 6,

@@ -1,6 +1,5 @@
 // founding: the initial members of a group, and what nodes store and exchange to fix them once.
-// Independent of the rules (cluster/founding/founder.hpp). Formats:
-// docs/specification/wire-format.md.
+// Independent of the rules (cluster/founding/founder.hpp). Formats: founding.cpp.
 #pragma once
 
 #include <compare>

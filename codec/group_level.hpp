@@ -14,7 +14,7 @@ namespace troupe::codec {
 
 /// Each level includes the earlier ones. Values are in logs and on the wire: never renumber.
 enum class group_level : std::uint32_t {
-  level_0 = 0,  ///< has no entry; docs/specification/wire-format.md describes the others
+  level_0 = 0,  ///< has no entry; codec/feature.hpp describes the others
   level_1 = 1,
   level_2 = 2,
   level_3 = 3,

@@ -20,7 +20,7 @@ struct lineage {
   friend bool operator==(const lineage&, const lineage&) = default;
 };
 
-/// The stored form; see docs/specification/log-format.md.
+/// The stored form; see docs/specification/disk-format.md.
 std::string encode_lineage(const lineage& l);
 raft::expected<lineage, decode_error> decode_lineage(std::string_view record);
 

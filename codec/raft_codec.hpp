@@ -40,7 +40,7 @@ void append_message(raft::group_id group, const raft::message& m, std::string& o
 /// that are not consecutive.
 raft::expected<std::vector<group_message>, decode_error> decode_messages(const raft::bytes& body);
 
-/// The form of an entry on disk (docs/specification/log-format.md), the same as on the wire,
+/// The form of an entry on disk (docs/specification/disk-format.md), the same as on the wire,
 /// appended to `out`.
 void append_entry(const raft::entry& e, std::string& out);
 /// `record` holds one entry and nothing else. The payload points into its buffer.

@@ -1,6 +1,6 @@
 // replica_report: what a replica reports to the other nodes about its processor: its health, its
 // versions and a digest of what it wrote. Independent of what follows from a report.
-// docs/specification/wire-format.md has the bytes.
+// replica_report.cpp has the bytes.
 #pragma once
 
 #include <cstdint>

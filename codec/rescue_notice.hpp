@@ -1,6 +1,6 @@
 // rescue_notice: which data directories a rescue has given up. It is stored by the node that made
 // the rescue and by those that it names, and sent with a rejection.
-// docs/specification/wire-format.md.
+// rescue_notice.cpp has the bytes.
 #pragma once
 
 #include <algorithm>

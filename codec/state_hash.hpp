@@ -1,5 +1,5 @@
 // state_hash: a replica's request for another one's hash at an index, and the response. Independent
-// of how a state is hashed. docs/specification/wire-format.md has the bytes.
+// of how a state is hashed. state_hash.cpp has the bytes.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // time_stamp: what a leader puts in front of a command in an entry of type `timed`: the time, the
 // caller, and whether it is a channel command. Independent of where these come from.
-// docs/specification/wire-format.md has the bytes.
+// time_stamp.cpp has the bytes.
 #pragma once
 
 #include <cstddef>

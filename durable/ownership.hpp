@@ -1,5 +1,5 @@
 // ownership: which shard owns an actor, by the shard separator that its type has in a schema
-// (docs/specification/actor-format.md#several-shards). Independent of rows and of the network.
+// (docs/internals/durable.md#messages-between-shards). Independent of rows and of the network.
 //
 // No version may change a type's separator, so any schema that has the type gives the same shard.
 #pragma once

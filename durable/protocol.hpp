@@ -1,5 +1,5 @@
-// protocol: the commands, queries and replies of a shard, and their bytes
-// (docs/specification/actor-format.md). Independent of how a shard stores or runs anything.
+// protocol: the commands, queries and replies of a shard, and their bytes (protocol.cpp).
+// Independent of how a shard stores or runs anything.
 //
 // A failed troupe::result means that this attempt changed nothing, unless it is outcome_unknown. A
 // handler's rejection is recorded, so it travels inside a successful result, in call_reply.

@@ -1,5 +1,6 @@
 // run_turns: what the engine gives to the worker of a live run, takes back from it, and tells the
-// dispatcher (docs/specification/runs.md). Independent of JSON, leases and the journal's rows.
+// dispatcher (docs/specification/worker-protocol.md#live-runs). Independent of JSON, leases and the
+// journal's rows.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // shard_report: what a replica reports about its shard, the sum of such reports, and their bytes
-// between nodes (docs/specification/wire-format.md). Independent of how they are collected.
+// between nodes (shard_report.cpp). Independent of how they are collected.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // table_reads: what a worker or an operator asks of an actor's tables, and what a shard returns
-// (docs/specification/actor-format.md). Independent of JSON and of how rows are stored.
+// (docs/internals/durable.md#the-cache-of-rows). Independent of JSON and of how rows are stored.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
 // trace_link: ties a call, message, timer or effect to the span that caused it
-// (docs/specification/actor-format.md). Independent of what is logged.
+// (docs/how-to/monitor.md#trace-a-request). Independent of what is logged.
 #pragma once
 
 #include <cstddef>

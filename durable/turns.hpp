@@ -1,5 +1,5 @@
-// turns: what a shard gives to workers and takes back from them, and its bytes
-// (docs/specification/actor-format.md). Independent of JSON, leases and how rows are stored.
+// turns: what a shard gives to workers and takes back from them, and its bytes (turns.cpp).
+// Independent of JSON, leases and how rows are stored.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,4 @@
-// Liveness and readiness, docs/reference/http.md.
+// Liveness and readiness, docs/specification/administration.md.
 #include "http/admin/kind_sums.hpp"
 #include "http/public_readiness.hpp"
 #include "http/routes.hpp"

@@ -1,7 +1,7 @@
 // growth_watch: keeps the node's growth_table up to date: it measures the groups that grow on a
 // filling disk, sends its stops to the other nodes, which may lead those groups, and saves the
 // growth for the next start. Independent of the rule (actors/growth_rules.hpp).
-// docs/specification/wire-format.md and log-format.md have the bytes.
+// growth_watch.cpp has the bytes.
 #pragma once
 
 #include <memory>

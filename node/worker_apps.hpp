@@ -1,5 +1,5 @@
 // worker_apps: registers an app whose handlers run in workers. Independent of what the app's shards
-// do. See docs/internals/placement.md.
+// do. See docs/internals/membership.md#apps.
 #pragma once
 
 #include <cstdint>

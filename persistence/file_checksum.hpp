@@ -1,5 +1,5 @@
 // file_checksum: the streaming checksum of a snapshot file: XXH3-64 over each MiB and the previous
-// sum (docs/specification/log-format.md). Independent of the source of the bytes.
+// sum (docs/specification/disk-format.md). Independent of the source of the bytes.
 #pragma once
 
 #include <cstdint>

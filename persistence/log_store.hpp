@@ -1,5 +1,5 @@
 // log_store: the logs and hard states of all groups of a node in one row of segment files; one
-// synced write for everything that is queued. Format: docs/specification/log-format.md. Blocks;
+// synced write for everything that is queued. Format: docs/specification/disk-format.md. Blocks;
 // meant for detached actors. All methods may be called from any thread; writes are made by one
 // thread at a time, and reads do not wait for them.
 #pragma once

@@ -18,8 +18,8 @@ std::string remedy_for(status_code code) {
       }
       return "keep this directory, which may be the only copy. If the cluster has other nodes, "
              "troupectl doctor checks whether they have all data, see \"Replace a disk\" in "
-             "docs/how-to/change-membership.md. If not, restore a backup into a new directory, see "
-             "docs/how-to/restore.md";
+             "docs/how-to/nodes.md. If not, restore a backup into a new directory, see "
+             "docs/how-to/backup.md";
     case status_code::io_error:
       return "check the disk for errors, its free space and quota, and the permissions of the "
              "directory, then restart";

@@ -1,7 +1,7 @@
 // snapshot: the state of one group as files of their own: what they are, reading them in parts to
 // send them, and putting them together again. Files are RocksDB tables that a store can take over
 // as they are. Knows nothing of networks, nor of what the tables hold.
-// docs/specification/log-format.md describes the manifest.
+// docs/specification/disk-format.md describes the manifest.
 #pragma once
 
 #include <cstdint>

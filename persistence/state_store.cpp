@@ -1,4 +1,4 @@
-// state_store: see the header. docs/specification/log-format.md describes the keys.
+// state_store: see the header. docs/specification/disk-format.md describes the keys.
 #include "persistence/state_store.hpp"
 
 #include <rocksdb/cache.h>

@@ -45,7 +45,7 @@ check_portable_requirements() {
   printf '%s\n' "$oldest" "$glibc" | sort --version-sort --check=quiet ||
     die "the portable build needs $oldest or later, but this system has ${glibc:-no glibc}"
   command -v "${MAMBA_EXE:-micromamba}" >/dev/null ||
-    die "the portable build needs micromamba on the PATH; see docs/how-to/build.md"
+    die "the portable build needs micromamba on the PATH; see docs/how-to/deploy.md"
 }
 
 # conda-forge's jemalloc renames this function, so its free() would crash on blocks of glibc.

@@ -18,7 +18,8 @@ struct call_options {
   std::string idempotency_key{};
   std::chrono::milliseconds timeout{10'000};  ///< including retries
   /// A W3C header, which the command's effects get. If it is sampled, nodes log the handlers and
-  /// effects; see docs/how-to/trace-a-write.md. Ignored if it is malformed, and by queries.
+  /// effects; see docs/how-to/monitor.md#trace-a-request. Ignored if it is malformed, and by
+  /// queries.
   std::string traceparent{};
 };
 

@@ -1,4 +1,5 @@
-// check_runs: replays exported runs against an app's current code (docs/how-to/deploy-safely.md).
+// check_runs: replays exported runs against an app's current code
+// (docs/how-to/release-an-app.md#check-the-unfinished-runs).
 // Independent of test frameworks; link troupe::testing.
 #pragma once
 

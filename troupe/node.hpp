@@ -92,8 +92,8 @@ struct node_options {
   /// Limits the memory for clients' requests and unread responses; further requests fail with
   /// overloaded. Null: 25% of the machine's or container's memory.
   std::shared_ptr<memory_budget> client_memory;
-  /// For peers and native clients; null: no TLS. Otherwise the value of tls_context::load()
-  /// for the PEM files {.authority, .certificate, .key}; see docs/how-to/tls.md.
+  /// For peers and native clients; null: no TLS. Otherwise the value of tls_context::load() for the
+  /// PEM files {.authority, .certificate, .key}; see docs/how-to/secure.md#tls.
   tls_ptr tls{};
   /// Reject a data directory that was restored from an old copy, unless other nodes can bring it up
   /// to date or it has the file `accept-copy`. If false, such a directory is treated as moved,
@@ -176,11 +176,11 @@ class node : public cluster_view, public group_catalog {
   /// with a message.
   ~node() override;
 
-  /// Starts the processor's group on this node; see docs/internals/founding.md for when a new group
-  /// begins to serve. Readiness ignores a group that is not `needed`, which suits one that nodes of
-  /// the previous release lack. The group takes requests as soon as this returns. Appends the name
-  /// to a file and, except on an I/O thread, waits for the replica's actor to be spawned. Errors:
-  /// duplicate_group, invalid_argument, shutting_down.
+  /// Starts the processor's group on this node; see docs/internals/membership.md#founding for when
+  /// a new group begins to serve. Readiness ignores a group that is not `needed`, which suits one
+  /// that nodes of the previous release lack. The group takes requests as soon as this returns.
+  /// Appends the name to a file and, except on an I/O thread, waits for the replica's actor to be
+  /// spawned. Errors: duplicate_group, invalid_argument, shutting_down.
   error add(std::shared_ptr<processor> p, bool needed = true);
   /// Starts an app of durable actors (actor.hpp) as a group with the app's name and versions. Link
   /// troupe::durable. Appends the name to a file. Errors: duplicate_group, invalid_argument.

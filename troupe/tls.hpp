@@ -1,5 +1,5 @@
 // tls: the certificates of a node or client, for node_options::tls and client_options::tls.
-// Independent of OpenSSL's headers. See docs/how-to/tls.md.
+// Independent of OpenSSL's headers. See docs/how-to/secure.md#tls.
 #pragma once
 
 #include "actors/tls/context.hpp"

@@ -83,7 +83,7 @@ function dateLiteral(time) {
 const isTag = (value, name) => Object.hasOwn(value, name) && Object.keys(value).length === 1;
 
 /**
- * @param {any} value inside `$tagged`; see "TypeScript values" in docs/specification/sdks.md
+ * @param {any} value inside `$tagged`; see "Values" in docs/reference/typescript.md
  * @returns {any}
  */
 function withTaggedDates(value) {

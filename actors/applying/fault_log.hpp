@@ -4,7 +4,7 @@
 //
 // One text line per event, appended without a sync: a line survives a crash of the process, and a
 // line lost to a power failure only means that the fault is detected again. Thread-safe.
-// docs/specification/log-format.md has the format.
+// fault_log.cpp has the format.
 #pragma once
 
 #include <atomic>

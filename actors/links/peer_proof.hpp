@@ -1,6 +1,6 @@
 // peer_proof: how two nodes show each other that they have the identity secret, without sending
 // it. Independent of sockets, and of when a proof is required, which a peer_guard decides. See
-// docs/specification/wire-format.md#proof.
+// peer_proof.cpp.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
-// settings: the TLS settings (docs/how-to/tls.md), and the context handle that options carry. Does
-// not depend on OpenSSL.
+// settings: the TLS settings (docs/how-to/secure.md#tls), and the context handle that options
+// carry. Does not depend on OpenSSL.
 #pragma once
 
 #include <cstdint>

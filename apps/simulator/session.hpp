@@ -1,5 +1,6 @@
-// session: the commands that an SDK sends to the simulator (docs/specification/simulator.md). Each
-// is one line of JSON, and gets one line back.
+// session: the commands that an SDK sends to the simulator
+// (docs/specification/worker-protocol.md#the-simulator). Each is one line of JSON, and gets one
+// line back.
 #pragma once
 
 #include <iosfwd>

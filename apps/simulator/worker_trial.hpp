@@ -16,7 +16,7 @@ namespace troupe::simulated {
 
 class worker_trial {
  public:
-  /// Passes an event to the SDK; see docs/specification/simulator.md.
+  /// Passes an event to the SDK; see docs/specification/worker-protocol.md#the-simulator.
   using event_sink = std::function<void(nlohmann::json)>;
 
   /// The references must outlive it, and the cluster must run no event afterwards. Throws misuse if

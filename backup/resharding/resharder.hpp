@@ -1,6 +1,6 @@
 // resharder: takes this node's steps in the reshardings that the directory records, and continues
 // them after a restart. No node coordinates the others. Independent of who began them; rules.hpp
-// has the decisions, and docs/internals/resharding.md the argument.
+// has the decisions, and docs/internals/backup.md#resharding the argument.
 //
 // Thread-safe. The steps run on a detached loop, one build at a time.
 #pragma once

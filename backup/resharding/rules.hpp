@@ -1,5 +1,5 @@
 // rules: what a node does next for a resharding, and what that costs it. Pure. See
-// docs/internals/resharding.md.
+// docs/internals/backup.md#resharding.
 //
 // Each new shard gets the members of the old shard that has its first slot. A node that is added,
 // removed or replaced meanwhile cancels the attempt. So does a rescue of the directory, because a

@@ -1,5 +1,5 @@
 // cluster_directory: this node's view of the directory group, and the way to change it. Independent
-// of who reads it and why. See docs/internals/placement.md.
+// of who reads it and why. See docs/internals/membership.md#the-directory.
 //
 // Thread-safe and non-blocking. The view is that of the local replica, so it may be arbitrarily
 // old.

@@ -1,7 +1,8 @@
 // reconciler: brings one group's members to those that the directory wants. On the leader it
 // applies cluster/placement/reconcile.hpp: it finds out which members respond, lets a leader that
 // is to leave hand over first, reports to the directory when the group has converged, and decides
-// when to look again. Independent of how a step is carried out. docs/internals/placement.md.
+// when to look again. Independent of how a step is carried out.
+// docs/internals/membership.md#reconciling.
 //
 // It sets a timer only while a step is pending, so idle groups stay quiescent. It rejects direct
 // membership changes, which it would only undo. While every node holds every group, placement is

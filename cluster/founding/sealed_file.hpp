@@ -1,5 +1,5 @@
 // sealed_file: a small file of the data directory that holds one sealed record, whose key is the
-// file's name. Both functions block. docs/specification/log-format.md#small-files.
+// file's name. Both functions block. docs/specification/disk-format.md#data-directory.
 #pragma once
 
 #include <filesystem>

@@ -194,7 +194,7 @@ class app_check {
     if (is_restoring) {
       note(kind_named("restore_unfinished"), "its restore is unfinished, so it rejects all calls",
            remedy().ctl("wait for the restore. If its node is lost, repeat the same "
-                        "command, as in docs/how-to/restore.md; every group needs a leader "
+                        "command, as in docs/how-to/backup.md; every group needs a leader "
                         "for that: ",
                         {"status"}));
     } else if (is_stopped) {
@@ -482,7 +482,7 @@ class app_check {
       const auto version = std::to_string(*missing_versions_.begin());
       fix.say("; those that need version " + version + " continue by themselves once you start " +
               "a worker of that version that keeps its runs, as in " +
-              "docs/how-to/repair-runs.md. For the others");
+              "docs/how-to/repair-apps.md. For the others");
     }
     fix.ctl(missing_versions_.empty() ? "; fix the cause, then: " : ", fix the cause, then: ",
             for_tenant({"workflow", "resume", name_, "--phase", "stuck"}, &shard_report::stuck_runs,

@@ -69,7 +69,7 @@ class channel_check {
     note_groups(out, kind_named("channels_frozen"),
                 "an unfinished restore holds up the messages of " + first_few(frozen_),
                 remedy().ctl("wait for the restore. If it has failed, repeat the same command, as "
-                             "in docs/how-to/restore.md; every group needs a leader for that: ",
+                             "in docs/how-to/backup.md; every group needs a leader for that: ",
                              {"status"}),
                 frozen_);
   }

@@ -20,7 +20,7 @@ remedy remedy_for_failing_disk(node_id id) {
       .say(
           ". It rejoins by itself once writes complete. Do not stop another node meanwhile; to "
           "replace the disk of " +
-          node_name(id) + ", see docs/how-to/change-membership.md");
+          node_name(id) + ", see docs/how-to/nodes.md");
 }
 
 /// Deleting data works on a full disk. Each command lists what the cluster has.

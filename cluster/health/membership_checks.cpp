@@ -117,7 +117,7 @@ remedy remedy_for_unresponsive(node_id id, const cluster_picture& cluster) {
   if (!cluster.is_complete_without(id)) return fix.say(", and ").say(no_complete_copy);
   return fix.offer(
       ". The other nodes have all data, so its disk can be replaced as in "
-      "docs/how-to/change-membership.md; if it is permanently lost: ",
+      "docs/how-to/nodes.md; if it is permanently lost: ",
       {action::remove_member, id});
 }
 

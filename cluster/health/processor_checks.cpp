@@ -107,7 +107,7 @@ remedy remedy_for_conflict(const shared_problem& p, const cluster_picture& clust
   if (p.nodes.size() > 1 || !cluster.is_complete_without(id)) {
     return remedy(
         "keep every data directory: each side may have writes that the other is missing. Compare "
-        "the nodes' logs, then see docs/how-to/recover.md");
+        "the nodes' logs, then see docs/how-to/backup.md#recover-a-cluster");
   }
   remedy fix("the other nodes keep working, but " + node_name(id) +
              " may have writes that they are missing");
@@ -169,7 +169,7 @@ remedy remedy_for(const shared_problem& p, const cluster_picture& cluster) {
   if (p.kind == "faulty_query") {
     return remedy()
         .offer("restart " + nodes + " with a fixed program", action::fix_program, p.nodes, p.group)
-        .say(", or resume the actor to try again; see docs/how-to/repair-a-processor.md");
+        .say(", or resume the actor to try again; see docs/how-to/troubleshoot.md");
   }
   if (is_in_handler(p)) return remedy_for_handler(p);
   if (p.kind == "not_founded") {

@@ -1,5 +1,5 @@
-// report_format: the bytes of a node's health report and of its history; see
-// docs/specification/wire-format.md. Independent of the rules.
+// report_format: the bytes of a node's health report and of its history; see report_format.cpp.
+// Independent of the rules.
 #pragma once
 
 #include <string>

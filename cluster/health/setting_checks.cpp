@@ -35,7 +35,7 @@ std::string remedy_for_setting(const std::string& name, const std::string& wante
            " and the other nodes' --auth-token-key, --auth-identity-key and --auth-identity-value";
   }
   if (name == "tls-mode") {
-    return "bring all nodes to one mode, step by step as in docs/how-to/tls.md";
+    return "bring all nodes to one mode, step by step as in docs/how-to/secure.md";
   }
   return restart + "=" + wanted;
 }

@@ -60,7 +60,8 @@ void check_machine(const node_report& node, findings& out) {
           ? " has expired"
           : " expires in " + to_string((end_ms - m.answered_ms + day_ms / 2) / day_ms) + " days";
   out.push_back({kind_named("certificate"), "the certificate of " + node_name(node.id) + when,
-                 remedy("renew it and replace the old files, as in docs/how-to/tls.md"), node.id});
+                 remedy("renew it and replace the old files, as in docs/how-to/secure.md"),
+                 node.id});
 }
 
 // ---- comparing nodes ---------------------------------------------------------------------------
@@ -136,7 +137,7 @@ bool may_be_given_up(const cluster_picture& cluster, node_id id = {}) {
 /// Given-up nodes that run with their data can be a second cluster, so no remedy starts one.
 std::string advice_on_given_up() {
   return std::string("if a rescue gave that node up, it must not run with its data again. ") +
-         "To replace it, " + restart_empty + ", and add it as in docs/how-to/recover.md";
+         "To replace it, " + restart_empty + ", and add it as in docs/how-to/nodes.md";
 }
 
 void check_endpoints(const survey& seen, const cluster_picture& cluster, findings& out) {

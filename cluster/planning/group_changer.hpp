@@ -1,7 +1,7 @@
 // group_changer: carries out this node's requests to create, remove, find and place kinds' groups.
 // A change reads the directory, takes the step that kind_rules.hpp names, and reads again until the
 // directory shows it. Many changes share each read. Independent of how replicas are started: the
-// replica keeper of each node follows the directory. See docs/internals/placement.md.
+// replica keeper of each node follows the directory. See docs/internals/membership.md#kinds.
 //
 // Thread-safe; only stop() blocks.
 //

@@ -1,6 +1,6 @@
 // kind_rules: the next step in creating, removing, placing or limiting the groups of a kind, and
 // their list. Pure: independent of when the directory is read.
-// See docs/internals/placement.md.
+// See docs/internals/membership.md#kinds.
 #pragma once
 
 #include <cstdint>

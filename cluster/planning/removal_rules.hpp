@@ -1,6 +1,6 @@
 // removal_rules: what a group's channels need before the directory may remove the group. Otherwise
 // it could take a transfer, pass it on and vanish before the sender knows, which would then refund
-// the transfer too. Pure. See docs/internals/placement.md.
+// the transfer too. Pure. See docs/internals/membership.md#removal-and-channels.
 //
 // A group that has channels is never removed for being faulty: its queued messages would be lost,
 // and its senders would get back messages that it has applied. Repair it first. Settling needs no

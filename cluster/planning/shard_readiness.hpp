@@ -1,5 +1,6 @@
 // shard_readiness: which replicas a node's readiness depends on, now that a node holds only some
-// shards. Independent of how replicas are asked. See docs/internals/placement.md. Never blocks.
+// shards. Independent of how replicas are asked. See docs/internals/membership.md#readiness. Never
+// blocks.
 //
 // A placed group without a leader counts only for its first five election timeouts on the node. A
 // kind's group counts only if the node had a replica of it at its start, or every creation would

@@ -1,5 +1,5 @@
 // worker_app_rules: whether a registration creates a worker app, and which worker apps a node runs.
-// Pure: independent of when the directory is read. See docs/internals/placement.md.
+// Pure: independent of when the directory is read. See docs/internals/membership.md#apps.
 //
 // A node that runs worker apps can take any of their shards. Schemas and versions are in the
 // shards, so the directory's version is always 1. A replica runs only for an app with its own

@@ -1,5 +1,5 @@
 // effect_report: what a node knows about effects only in its memory, and its bytes between nodes
-// (docs/specification/wire-format.md). Independent of how it is collected.
+// (effect_report.cpp). Independent of how it is collected.
 #pragma once
 
 #include <cstddef>

@@ -1,5 +1,5 @@
 // value_codec: encodes and decodes C++ values as msgpack, in the format that
-// docs/specification/actor-encoding.md describes. Independent of actors and schemas.
+// docs/specification/disk-format.md#actor-values describes. Independent of actors and schemas.
 #pragma once
 
 #include <cstddef>

@@ -1,4 +1,5 @@
-// worker_json: the JSON form of values between nodes and workers (docs/specification/workers.md).
+// worker_json: the JSON form of values between nodes and workers
+// (docs/specification/worker-protocol.md#values).
 // It is that of json.hpp, but loses nothing: NaN, infinity and integers beyond 2^53 are strings.
 #pragma once
 

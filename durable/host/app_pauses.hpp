@@ -1,6 +1,6 @@
 // app_pauses: the directory's record of what is paused in all tenants of an app, from which a new
 // tenant gets its pauses. Independent of how the existing ones get them. Thread-safe and
-// non-blocking. See docs/internals/actor-host.md.
+// non-blocking. See docs/internals/durable.md#a-group-for-each-tenant.
 //
 // A new tenant's gate adds the recorded pauses to its first `declare`, before which it runs
 // nothing. The gate's view of the directory must have the tenant, so it also has every earlier

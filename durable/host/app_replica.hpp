@@ -1,6 +1,6 @@
 // app_replica: this node's replica of one shard of an app: the processor with its gate. It counts
 // and logs what the handlers do. Independent of what the app's actors are, and of its other shards.
-// See docs/internals/actor-host.md.
+// See docs/internals/durable.md.
 #pragma once
 
 #include <atomic>
@@ -81,7 +81,7 @@ class app_replica final : public shard_gate {
     /// `place` is an index or a shard_tenant.
     template <class Place>
     reporting_shard(app_replica& host, Place place);
-    /// See docs/internals/actor-host.md.
+    /// Saves a single caller packets. A poll that waits on a follower may wake slightly later.
     [[nodiscard]] bool followers_may_lag() const override { return true; }
     void leader_started(raft::term /*term*/) override { host_.lead(true); }
     void leader_stopped() override { host_.lead(false); }

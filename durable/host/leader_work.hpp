@@ -3,7 +3,8 @@
 // any thread and after its destruction.
 //
 // The leader also logs the handlers and effect attempts that follow from a traced call
-// (docs/how-to/trace-a-write.md), without keys or values: at most 100 lines a second per process.
+// (docs/how-to/monitor.md#time-a-write-inside-the-nodes), without keys or values: at most 100 lines
+// a second per process.
 #pragma once
 
 #include <cstdint>

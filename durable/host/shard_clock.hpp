@@ -1,5 +1,5 @@
 // shard_clock: the cluster time of one replica, and the wake-ups of its driver. Independent of what
-// is due. Thread-safe. See docs/internals/actor-host.md.
+// is due. Thread-safe. See docs/internals/durable.md#clocks.
 #pragma once
 
 #include <cstdint>

@@ -1,7 +1,7 @@
 // shard_gate: the request gate of a group that speaks the shard protocol. It screens clients,
 // stamps commands and holds polls, and its loop runs the driver while this node leads. Independent
 // of what the group's state holds: a shard of an app (app_replica.hpp) or the key-value store. See
-// docs/internals/actor-host.md.
+// docs/internals/durable.md#the-gate.
 //
 // Requests of other nodes and of the program itself are trusted. A shard rejects sessions.
 //

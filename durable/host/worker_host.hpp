@@ -1,5 +1,6 @@
 // worker_host: runs a worker app's dispatcher and relay on one node, and holds the calls and
-// queries that wait for workers. Independent of HTTP and JSON. See docs/internals/workers.md.
+// queries that wait for workers. Independent of HTTP and JSON. See
+// docs/internals/durable.md#workers.
 //
 // In an app with a group for each tenant, the home group is shard 0 of 1. Each other replica gets a
 // shard number that means something only on this node.

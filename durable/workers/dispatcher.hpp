@@ -4,7 +4,7 @@
 //
 // A lease ends without a result when its turn times out, or when the worker has died or no longer
 // has the turn. A worker that merely pauses sends nothing and keeps its connections, so each kind
-// of evidence has its own delay; see docs/specification/workers.md#leases.
+// of evidence has its own delay; see docs/specification/worker-protocol.md#leases.
 //
 // A lease is *in transit* until its worker lists or finishes it, then *confirmed*, and *doomed*
 // once it has a `lost_ms` that only another listing lifts. Invariants:

@@ -1,4 +1,5 @@
-// engine_choice: whether a version of a worker app gets live runs (docs/specification/runs.md).
+// engine_choice: whether a version of a worker app gets live runs
+// (docs/specification/worker-protocol.md#live-runs).
 // Independent of how the stored schemas are read.
 //
 // A run that began on an SDK's own engine is an ordinary actor, and gets ordinary turns. Its steps

@@ -1,5 +1,5 @@
-// exchange_json: the JSON of a worker's exchange (docs/specification/workers.md). A turn's ID holds
-// all that its results need, so any node can read them. Independent of HTTP.
+// exchange_json: the JSON of a worker's exchange (docs/specification/worker-protocol.md#exchanges).
+// A turn's ID holds all that its results need, so any node can read them. Independent of HTTP.
 #pragma once
 
 #include <functional>

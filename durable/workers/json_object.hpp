@@ -18,7 +18,7 @@ struct bad_member {
   error why;
 };
 
-/// Parses untrusted text within the limits of docs/specification/workers.md.
+/// Parses untrusted text within the limits of docs/specification/worker-protocol.md#limits.
 nlohmann::json parse_worker_body(std::string_view text, std::size_t bytes_max);
 
 /// A member that is null counts as missing. It must not outlive its value, name or parent.

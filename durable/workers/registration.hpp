@@ -1,5 +1,5 @@
 // registration: one version of a worker app, as a worker describes it in JSON
-// (docs/specification/workers.md). Independent of what is stored and of HTTP.
+// (docs/specification/worker-protocol.md#registration). Independent of what is stored and of HTTP.
 #pragma once
 
 #include <cstdint>

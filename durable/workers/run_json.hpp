@@ -1,5 +1,5 @@
-// run_json: the JSON of a live run's turns and appends (docs/specification/runs.md). Independent of
-// the exchange around them.
+// run_json: the JSON of a live run's turns and appends
+// (docs/specification/worker-protocol.md#live-runs). Independent of the exchange around them.
 #pragma once
 
 #include <string>

@@ -1,5 +1,6 @@
-// table_json: the JSON of table keys, of workers' reads (docs/specification/workers.md#tables) and
-// of the tables in an inspection. Independent of HTTP, and of where rows are read.
+// table_json: the JSON of table keys, of workers' reads
+// (docs/specification/worker-protocol.md#tables) and of the tables in an inspection. Independent of
+// HTTP, and of where rows are read.
 #pragma once
 
 #include <cstdint>

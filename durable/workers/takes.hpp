@@ -1,5 +1,6 @@
 // takes: the messages between the node to which a worker is connected and the nodes that have turns
-// for it, and their bytes (docs/internals/workers.md). Independent of what either does with them.
+// for it, and their bytes (docs/internals/durable.md#takes). Independent of what either does with
+// them.
 #pragma once
 
 #include <algorithm>

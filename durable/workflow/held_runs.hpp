@@ -1,5 +1,5 @@
 // held_runs: what the engine, the dispatcher and the relay share to keep a live run from code that
-// is too old for it (docs/specification/runs.md#versions). Needs level 5.
+// is too old for it (docs/specification/worker-protocol.md#versions-of-runs). Needs level 5.
 //
 // Only the relay has a worker's schema. So it checks each turn, and returns one that its worker
 // must not see with the result `retry`. The run is then *held*: it has no owner and no permits, and

@@ -1,5 +1,5 @@
-// journal: what a workflow's run has done and received, in the formats that
-// docs/specification/journal.md describes. Independent of the workflow's code and of the shard.
+// journal: what a workflow's run has done and received, in the formats that journal_storage.cpp
+// describes. Independent of the workflow's code and of the shard.
 //
 // A journal is a header and a list of records that is only appended to. The header and the newest
 // records are in one field of the run's actor, so a short run needs no other row. Older records are

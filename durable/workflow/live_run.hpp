@@ -1,4 +1,5 @@
-// live_run: the engine for a workflow whose function runs in a worker (docs/specification/runs.md).
+// live_run: the engine for a workflow whose function runs in a worker
+// (docs/specification/worker-protocol.md#live-runs).
 // Independent of leases, which only avoid duplicate work.
 //
 // A pending effect has a *stage*. Without a limit, it goes straight from `parked` to `ready`.

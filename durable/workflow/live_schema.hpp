@@ -1,5 +1,6 @@
 // live_schema: what the engine adds to the schema of a worker app, and which work is the engine's
-// (docs/specification/runs.md). Independent of what the engine does with it.
+// (docs/specification/worker-protocol.md#declaring-a-workflow). Independent of what the engine does
+// with it.
 #pragma once
 
 #include <cstdint>

@@ -1,5 +1,5 @@
 // The parts of run_engine by which a strict run owns its children; see "Ownership" in
-// docs/internals/workflows.md.
+// docs/internals/durable.md.
 #include <charconv>
 #include <memory>
 

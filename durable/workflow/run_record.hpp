@@ -1,4 +1,4 @@
-// run_record: one entry of a run's journal, and its bytes (docs/specification/journal.md).
+// run_record: one entry of a run's journal, and its bytes (run_record.cpp).
 // Independent of what a record does to a run.
 #pragma once
 

@@ -1,6 +1,6 @@
 // The parts of run_engine for a journal with run_mark::rules_8: which responses are rejections, and
 // how a tree of runs stops before any of it is undone; see "Stopping a tree" in
-// docs/internals/workflows.md.
+// docs/internals/durable.md.
 //
 // A child that fails by its own rejection undoes itself without waiting for its siblings, and its
 // parent receives the failure once nothing runs in it. A stopped child ends only after the shields

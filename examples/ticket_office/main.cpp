@@ -1,4 +1,4 @@
-// A server with two processors that are typed CAF actors. See docs/tutorials/caf-processors.md.
+// A server with two processors that are typed CAF actors. See docs/tutorials/first-processor.md.
 #include <troupe/server.hpp>
 
 #include "desk.hpp"

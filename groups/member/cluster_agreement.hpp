@@ -3,7 +3,8 @@
 //
 // - The group's founding names its initial members. Two nodes that assumed different ones could
 //   each elect a leader, so a replica loads only once the cluster keeper has published them. The
-//   log of one group, the anchor, records the foundings of the others (docs/internals/founding.md).
+//   log of one group, the anchor, records the foundings of the others
+//   (docs/internals/membership.md#founding).
 // - The group's feature level says which formats all members can read (codec/feature.hpp). The
 //   leader raises it with a log entry, once every node supports more. A group that is new, or was
 //   stored by an old release, gets the floor (codec::oldest_live_level) before any other entry.

@@ -1,6 +1,7 @@
 // processor_control: what a replica does about its processor's versions and faults. As the leader
 // it activates versions and transfers leadership while it is faulty, and it carries out an
-// operator's decisions. Independent of how faults are found. docs/how-to/upgrade-a-processor.md.
+// operator's decisions. Independent of how faults are found.
+// docs/how-to/upgrade.md#upgrade-a-processor.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // start_report: has the cluster record that a shard has started, before the shard serves its first
 // request. Otherwise two replicas that were rolled back to before that, or had not begun, could
-// elect each other and start it again (docs/internals/placement.md). Independent of where the
+// elect each other and start it again (docs/internals/membership.md). Independent of where the
 // record is kept.
 //
 // After a rescue, the shard may take the place of one that was lost with all its replicas. So its

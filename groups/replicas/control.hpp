@@ -1,5 +1,6 @@
 // control: gives an operator's decision about a group's processor to the running node, which
-// forwards it to the node that acts on it. Independent of HTTP. docs/how-to/repair-a-processor.md.
+// forwards it to the node that acts on it. Independent of HTTP.
+// docs/how-to/troubleshoot.md#faulty-processors.
 #pragma once
 
 #include <chrono>

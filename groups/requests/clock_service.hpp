@@ -1,5 +1,5 @@
 // clock_service: every node gives its wall clock to the others, also if it runs nothing that needs
-// cluster time (docs/internals/actor-host.md). Independent of what they derive from it.
+// cluster time (docs/internals/durable.md#clocks). Independent of what they derive from it.
 #pragma once
 
 #include <charconv>

@@ -1,6 +1,6 @@
 // write_trace: records when one traced write reached each stage on this node, and logs one line
-// when it completes (docs/how-to/trace-a-write.md). Thread-safe. Independent of the write's
-// content.
+// when it completes (docs/how-to/monitor.md#time-a-write-inside-the-nodes). Thread-safe.
+// Independent of the write's content.
 //
 //   bound    stages_max stages; further ones are only counted
 #pragma once

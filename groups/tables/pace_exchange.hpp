@@ -1,6 +1,6 @@
-// pace_exchange: how nodes tell each other the limit of their tenant_pace
-// (docs/specification/wire-format.md). A follower cannot slow a group down, and its leader may not
-// hold the quiet tenant's group. Independent of how the limit is found.
+// pace_exchange: how nodes tell each other the limit of their tenant_pace (pace_exchange.cpp). A
+// follower cannot slow a group down, and its leader may not hold the quiet tenant's group.
+// Independent of how the limit is found.
 #pragma once
 
 #include <functional>

@@ -1,4 +1,5 @@
-// clock_exchange: how nodes ask each other for their wall clocks (docs/internals/actor-host.md).
+// clock_exchange: how nodes ask each other for their wall clocks
+// (docs/internals/durable.md#clocks).
 // Independent of what is derived from them.
 //
 // The request to `#clock` is empty. The response is the node's wall clock, in decimal milliseconds

@@ -1,5 +1,5 @@
 // actor_listing: GET /actors/v1/{app}/{type}, which finds actors by key prefix and indexed fields.
-// docs/reference/actors.md. Independent of who may list; see actor_path.hpp.
+// docs/cookbook/find-and-expire.md. Independent of who may list; see actor_path.hpp.
 //
 //   bound   a page ends after 1 MiB of states and one more, or at 8 MiB of their JSON. A state
 //           whose JSON is larger than that is `null`

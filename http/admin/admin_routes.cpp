@@ -1,4 +1,4 @@
-// docs/reference/http.md.
+// docs/specification/administration.md.
 #include <array>
 #include <cstdio>
 

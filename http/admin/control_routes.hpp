@@ -1,6 +1,6 @@
 // control_routes: an operator's decisions about a group's processor: pin a version, skip an entry,
-// keep a replica (docs/how-to/repair-a-processor.md); and about the cluster's feature level
-// (docs/how-to/upgrade.md). Any node takes them.
+// keep a replica (docs/how-to/troubleshoot.md#faulty-processors); and about the cluster's feature
+// level (docs/how-to/upgrade.md). Any node takes them.
 #pragma once
 
 #include <memory>

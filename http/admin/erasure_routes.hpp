@@ -1,4 +1,5 @@
-// erasure_routes: starts and shows this node's part of an erasure. docs/specification/erasure.md.
+// erasure_routes: starts and shows this node's part of an erasure.
+// docs/specification/administration.md#erasure.
 #pragma once
 
 #include <functional>

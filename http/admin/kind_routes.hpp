@@ -1,4 +1,5 @@
-// kind_routes: creates, removes, lists, places and limits groups. See docs/reference/http.md.
+// kind_routes: creates, removes, lists, places and limits groups. See
+// docs/specification/administration.md.
 // Independent of how that is done.
 #pragma once
 

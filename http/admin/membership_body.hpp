@@ -1,5 +1,5 @@
-// membership_body: the JSON that asks for other members of a group, docs/reference/http.md. Knows
-// nothing of who the members are now.
+// membership_body: the JSON that asks for other members of a group,
+// docs/specification/administration.md. Knows nothing of who the members are now.
 #pragma once
 
 #include <string>

@@ -1,5 +1,6 @@
 // health_extension: the cluster's health verdict as routes and as a metric; see
-// docs/reference/http.md. Any node serves them, also without a quorum. Independent of the rules.
+// docs/specification/administration.md. Any node serves them, also without a quorum. Independent of
+// the rules.
 #pragma once
 
 #include <memory>

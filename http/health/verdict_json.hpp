@@ -1,5 +1,5 @@
-// verdict_json: verdicts as the JSON of docs/reference/http.md. troupectl gives the verdicts that
-// it computes itself the same form. Independent of requests.
+// verdict_json: verdicts as the JSON of docs/specification/administration.md. troupectl gives the
+// verdicts that it computes itself the same form. Independent of requests.
 #pragma once
 
 #include <string>

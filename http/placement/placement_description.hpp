@@ -1,4 +1,5 @@
-// placement_description: the directory, plans and drains as JSON; see docs/reference/http.md.
+// placement_description: the directory, plans and drains as JSON; see
+// docs/specification/administration.md.
 // Pure functions that take time proportional to the number of groups. Independent of requests.
 #pragma once
 

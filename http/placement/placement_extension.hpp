@@ -1,5 +1,6 @@
-// placement_extension: the routes and metrics of placement; see docs/reference/http.md. Any node
-// serves them from its own replica of the directory. Independent of how moves are made.
+// placement_extension: the routes and metrics of placement; see
+// docs/specification/administration.md. Any node serves them from its own replica of the directory.
+// Independent of how moves are made.
 //
 // Responses are built on the HTTP server's worker threads, whose queue bounds them.
 #pragma once

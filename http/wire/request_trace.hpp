@@ -1,6 +1,6 @@
-// request_trace: decides whether a request's writes are traced (docs/how-to/trace-a-write.md). It
-// does so at the first write, so reads and rejected requests cost nothing. Independent of the
-// stages.
+// request_trace: decides whether a request's writes are traced
+// (docs/how-to/monitor.md#trace-a-request). It does so at the first write, so reads and rejected
+// requests cost nothing. Independent of the stages.
 //
 // Limit: traces_per_second_max per process. Further writes are not logged.
 #pragma once

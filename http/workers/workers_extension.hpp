@@ -1,5 +1,5 @@
 // workers_extension: adds the routes of workers to the HTTP server
-// (docs/specification/workers.md). Independent of how a node hosts its apps.
+// (docs/specification/worker-protocol.md). Independent of how a node hosts its apps.
 #pragma once
 
 #include <cstdint>

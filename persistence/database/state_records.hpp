@@ -1,4 +1,4 @@
-// state_records: the state store's own records of a group, as docs/specification/log-format.md
+// state_records: the state store's own records of a group, as docs/specification/disk-format.md
 // describes them. On disk: do not change without a new format version. Knows nothing of when they
 // are written.
 #pragma once

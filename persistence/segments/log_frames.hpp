@@ -1,5 +1,5 @@
 // log_frames: the header of a segment and the frames behind it: what is written as a whole or not
-// at all. docs/specification/log-format.md describes them. On disk: do not change without a new
+// at all. docs/specification/disk-format.md describes them. On disk: do not change without a new
 // format version. Knows nothing of files, nor of what is in a frame.
 #pragma once
 

@@ -1,4 +1,4 @@
-// log_records: the records that a frame of the log holds, as docs/specification/log-format.md
+// log_records: the records that a frame of the log holds, as docs/specification/disk-format.md
 // describes them. On disk: do not change without a new format version. Knows nothing of files, nor
 // of what a record makes of a log.
 #pragma once

@@ -1,5 +1,5 @@
 // log_recovery: opens the log after whatever happened to it: cuts a torn tail that nobody was
-// promised, refuses anything else. docs/specification/log-format.md tells the reasons.
+// promised, refuses anything else. docs/specification/disk-format.md tells the reasons.
 #pragma once
 
 #include <cstdint>

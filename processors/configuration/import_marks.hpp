@@ -1,7 +1,6 @@
 // import_marks: what `troupectl import nacos` last wrote for each account and service, so that a
 // repetition can tell which of them were changed or deleted in Troupe. Items and values are numbers
-// that only troupectl interprets. Independent of HTTP. docs/specification/log-format.md has the
-// bytes.
+// that only troupectl interprets. Independent of HTTP. import_marks.cpp has the bytes.
 #pragma once
 
 #include <cstddef>

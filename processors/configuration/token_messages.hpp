@@ -1,6 +1,6 @@
 // token_messages: the commands and records of service tokens, which exist from feature level 4, and
 // the command that signs out. Structs own no texts. Independent of HTTP and of how tokens are made.
-// docs/specification/log-format.md has the bytes.
+// token_messages.cpp has the bytes.
 #pragma once
 
 #include <cstddef>

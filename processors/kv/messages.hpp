@@ -1,6 +1,6 @@
-// messages: the key-value store's transactions, reads with deadlines, and events
-// (docs/specification/kv-format.md). Unlike those of key_value_messages.hpp, the structs own their
-// strings. Independent of how keys are stored.
+// messages: the key-value store's transactions, reads with deadlines, and events (messages.cpp).
+// Unlike those of key_value_messages.hpp, the structs own their strings. Independent of how keys
+// are stored.
 #pragma once
 
 #include <chrono>

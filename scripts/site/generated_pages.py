@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """generated_pages: the manual's pages that are made from the code. Needs only the standard library.
 
-The page docs/FOLDER/NAME.md is generated if the template NAME.md.in is in its place. Each line
+A page NAME.md under docs/ is generated if the template NAME.md.in is in its place. Each line
 `<!-- generated: PART ARGUMENT… -->` of a template is replaced by that part of PARTS. The commands
 and the settings come from a built troupectl, and are left out without one. All other parts are
 read from the sources.

@@ -42,7 +42,7 @@ TEST_CASE("what is no change is refused with its text and the reason") {
   }
 }
 
-TEST_CASE("the body is the one that docs/reference/http.md describes") {
+TEST_CASE("the body is the one that docs/specification/administration.md describes") {
   const member_changes all = {change("add:4@h:4"), change("add-voter:5@h:5"), change("promote:6"),
                               change("demote:2"), change("remove:1")};
   CHECK(body_of(all, "explicit") == json::parse(R"({"changes":[

@@ -1,4 +1,4 @@
-// The bytes of a backup: docs/specification/log-format.md.
+// The bytes of a backup: docs/specification/disk-format.md#backup-file.
 #include "codec/backup_format.hpp"
 
 #include <catch2/catch.hpp>

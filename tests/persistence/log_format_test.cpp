@@ -1,5 +1,5 @@
 // On disk: do not change. These bytes are in data directories out there; another form needs another
-// format version and a way to read this one. docs/specification/log-format.md explains them.
+// format version and a way to read this one. docs/specification/disk-format.md explains them.
 #include <catch2/catch.hpp>
 #include <fstream>
 #include <iterator>
@@ -37,7 +37,7 @@ std::string without_spaces(std::string text) {
   return text;
 }
 
-// docs/specification/log-format.md tells what each number says.
+// docs/specification/disk-format.md tells what each number says.
 const char* const segment_1 = R"(
     74726f757065206c6f672032 00000000 0000000000000001 0000000000000001 72ddced3c4f1d898
     fd991a458a960cd1 00000073 0000000000000001

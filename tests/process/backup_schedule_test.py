@@ -1,4 +1,4 @@
-"""troupectl backup with --keep and --every, and with TLS and accounts: docs/how-to/back-up.md."""
+"""troupectl backup with --keep and --every, and with TLS and accounts: docs/how-to/backup.md."""
 
 import base64
 import fcntl

@@ -1,4 +1,4 @@
-"""troupectl backup and restore, on real clusters: docs/how-to/back-up.md."""
+"""troupectl backup and restore, on real clusters: docs/how-to/backup.md."""
 
 import contextlib
 import json

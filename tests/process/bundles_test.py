@@ -13,7 +13,7 @@ PREFIX = "concurrent-"
 WRITERS = 32
 WRITES_PER_STEP = 1000
 
-# See docs/specification/log-format.md.
+# See docs/specification/disk-format.md.
 SEGMENT_HEADER_BYTES = 40
 FRAME_HEADER_BYTES = 20
 BUNDLE_FLAG = 1 << 30

@@ -1,4 +1,4 @@
-// conformance_app: the workflows of docs/specification/conformance.md in C++, for sample_app.cpp.
+// conformance_app: the workflows of tests/sdk/README.md in C++, for sample_app.cpp.
 #pragma once
 
 #include <unistd.h>

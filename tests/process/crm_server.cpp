@@ -1,4 +1,4 @@
-// A server for docs/how-to/deploy-safely.md. CRM_VERSION=2 selects the app's second version.
+// A server for docs/how-to/release-an-app.md. CRM_VERSION=2 selects the app's second version.
 #include <cstdlib>
 #include <string_view>
 #include <troupe/server.hpp>

@@ -1,4 +1,4 @@
-"""troupectl finds the other nodes from one endpoint: docs/reference/troupectl.md."""
+"""troupectl finds the other nodes from one endpoint: docs/reference/conventions.md#connecting."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""Backups that may be missing writes: docs/how-to/back-up.md."""
+"""Backups that may be missing writes: docs/how-to/backup.md#incomplete-backups."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""A worker written from docs/specification/workers.md with the standard library alone.
+"""A worker written from docs/specification/worker-protocol.md with the standard library alone.
 
 minimal_worker.py APP VERSION HOST:PORT...
 """

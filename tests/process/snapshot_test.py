@@ -18,7 +18,7 @@ from waiting import wait_until
 ENTRIES = int(os.environ.get("TROUPE_SNAPSHOT_ENTRIES", "60000"))
 LOG_ENTRIES_MAX = 20_000
 LOAD_TIMEOUT_S = 60 + ENTRIES / 1000
-# What a node says of its longest batch is of so long (docs/reference/http.md).
+# What a node says of its longest batch is of so long (docs/specification/administration.md).
 APPLY_WINDOW_S = 10
 
 

@@ -1,4 +1,4 @@
-"""TLS changes in a cluster under load, following the steps of docs/how-to/tls.md."""
+"""TLS changes in a cluster under load, following the steps of docs/how-to/secure.md#tls."""
 
 import collections
 import ssl

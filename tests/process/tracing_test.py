@@ -1,4 +1,4 @@
-"""A write with a traceparent, in the logs of three nodes: docs/how-to/trace-a-write.md."""
+"""A write with a traceparent, in the logs of three nodes: docs/how-to/monitor.md."""
 
 import json
 import re

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Checks an SDK from outside: conformance.py [-k NAME] -- COMMAND...
 
-COMMAND runs a worker of the app in docs/specification/conformance.md. The tests share one cluster.
+COMMAND runs a worker of the app in tests/sdk/README.md. The tests share one cluster.
 Without a command, the tests of workflows run against the C++ app; see process/conformance_test.py.
 """
 

@@ -1,5 +1,5 @@
 // troupectl backup: into a file, or into a directory that keeps the newest; once or on a schedule.
-// docs/how-to/back-up.md.
+// docs/how-to/backup.md#back-up.
 #include <algorithm>
 #include <iostream>
 #include <thread>

@@ -1,4 +1,5 @@
-// troupectl group pin, unpin, skip, set-aside and keep: docs/how-to/repair-a-processor.md.
+// troupectl group pin, unpin, skip, set-aside and keep:
+// docs/how-to/troubleshoot.md#faulty-processors.
 #include <cstdint>
 #include <string>
 

@@ -1,6 +1,6 @@
 // troupectl rescue: lets the surviving nodes continue after a majority is permanently lost. Gets
 // the plan from a survivor, shows what may be lost, and has that node carry out the confirmed plan.
-// docs/how-to/recover.md.
+// docs/how-to/backup.md#lost-quorum.
 #include <algorithm>
 #include <iostream>
 #include <thread>

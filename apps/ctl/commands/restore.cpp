@@ -1,5 +1,5 @@
 // troupectl restore: restores a backup, or some of its groups. The receiving node finishes alone
-// after the upload (backup/restorer.hpp). docs/how-to/restore.md.
+// after the upload (backup/restorer.hpp). docs/how-to/backup.md#restore.
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>

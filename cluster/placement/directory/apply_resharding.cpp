@@ -1,4 +1,4 @@
-// The commands that change an app's shard count; see docs/internals/resharding.md.
+// The commands that change an app's shard count; see docs/internals/backup.md#resharding.
 #include <algorithm>
 #include <bit>
 #include <set>

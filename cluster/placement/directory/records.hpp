@@ -193,7 +193,7 @@ struct planned_shard {
 
 inline constexpr std::size_t resharding_reason_bytes_max = 1024;
 
-/// The last attempt to change an app's shard count; see docs/internals/resharding.md.
+/// The last attempt to change an app's shard count; see docs/internals/backup.md#resharding.
 struct resharding_record {
   std::uint64_t number = 0;  ///< rises with each attempt; the old shards are frozen with it
   resharding_phase phase = resharding_phase::building;
@@ -262,7 +262,7 @@ struct pause_record {
   friend bool operator==(const pause_record&, const pause_record&) = default;
 };
 
-/// docs/internals/architecture.md has a table of how they differ.
+/// docs/internals/membership.md has a table of how they differ.
 enum class group_class : std::uint8_t { fixed, app_shard, worker_shard, of_kind };
 
 struct directory {

@@ -1,5 +1,5 @@
 // table_types: records the row type of each table, and checks later access against it
-// (docs/specification/actor-encoding.md). Independent of the rows themselves.
+// (docs/specification/disk-format.md#the-schema). Independent of the rows themselves.
 //
 // During a rolling upgrade, replicas know different fields of one row type but must write the same
 // bytes. So a handler records only the type's name, which no legal change alters. The fields reach

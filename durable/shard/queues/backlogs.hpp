@@ -1,5 +1,5 @@
 // backlogs: the work that waits for each actor, and because of it
-// (docs/specification/actor-format.md): its inbox, the bytes that it is charged for, its pause, and
+// (docs/internals/durable.md#overload): its inbox, the bytes that it is charged for, its pause, and
 // the queue of turns in which actors work off their inboxes. Independent of handlers; admission.hpp
 // decides who must wait.
 //

@@ -1,6 +1,6 @@
 // channels: the rows that carry messages from one shard to another below level 8, and until a pair
-// of shards has emptied them (docs/specification/actor-format.md#the-queues-of-level-7). From then
-// on, shard_mail.hpp does that. Independent of handlers and of how a batch travels.
+// of shards has emptied them. From then on, shard_mail.hpp does that. Independent of handlers and
+// of how a batch travels.
 #pragma once
 
 #include <cstdint>

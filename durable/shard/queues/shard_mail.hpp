@@ -1,5 +1,5 @@
 // shard_mail: the work items that a hashed shard sends to its siblings through the engine's
-// channels, and its count of those that wait (docs/specification/actor-format.md#several-shards).
+// channels, and its count of those that wait (docs/internals/durable.md#messages-between-shards).
 // Independent of handlers; admission.hpp decides who must wait for a full queue.
 #pragma once
 

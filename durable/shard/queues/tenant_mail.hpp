@@ -1,5 +1,5 @@
 // tenant_mail: the work items that a shard sends to another group of its app through
-// state_batch::send() (docs/specification/actor-format.md#a-group-for-each-tenant). The engine
+// state_batch::send() (docs/internals/durable.md#a-group-for-each-tenant). The engine
 // delivers each once and in order, or returns it. Independent of handlers; admission.hpp decides
 // who must wait for a full queue.
 #pragma once

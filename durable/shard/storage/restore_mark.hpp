@@ -1,5 +1,5 @@
 // restore_mark: the row in which a shard records its last restore or resharding, and the rules that
-// depend on it (docs/internals/backup.md, resharding.md). Independent of how a state is replaced.
+// depend on it (docs/internals/backup.md#marks). Independent of how a state is replaced.
 #pragma once
 
 #include <set>

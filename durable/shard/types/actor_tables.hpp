@@ -1,6 +1,5 @@
 // actor_tables: one actor's tables as one handler sees them: the stored rows under its own buffered
-// writes (docs/specification/actor-format.md). Independent of row types and of the handler's
-// limits.
+// writes (durable/shard/storage/rows.hpp). Independent of row types and of the handler's limits.
 #pragma once
 
 #include <cstdint>

@@ -1,6 +1,6 @@
 // type_options: keeps what the stored schema's options derive from each actor: its index rows, its
 // row in the idle index, the counts of workflow runs, and when finished runs are deleted
-// (docs/specification/actor-format.md). It also sends start messages. Independent of handlers and
+// (durable/shard/storage/rows.hpp). It also sends start messages. Independent of handlers and
 // of the program's own schema. Needs level 3.
 #pragma once
 

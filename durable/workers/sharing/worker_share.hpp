@@ -1,5 +1,5 @@
 // worker_share: how much work of one class a dispatcher gives to one worker at a time. Independent
-// of what the work is, and of clocks. See docs/internals/workers.md#allowances.
+// of what the work is, and of clocks. See docs/internals/durable.md#allowances.
 //
 // Work that waits inside a worker uses up its timeout, and no other worker can take it. So the
 // share follows what the worker shows that it can do at once:

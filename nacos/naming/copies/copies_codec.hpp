@@ -1,5 +1,5 @@
 // copies_codec: encodes the messages that sync ephemeral instances between nodes. Independent of
-// links. docs/specification/wire-format.md#ephemeral-instances.
+// links. copies_codec.cpp has the bytes.
 #pragma once
 
 #include <string>

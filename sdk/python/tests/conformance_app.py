@@ -1,4 +1,4 @@
-"""The app of docs/specification/conformance.md."""
+"""The app of tests/sdk/README.md."""
 
 import asyncio
 import contextlib

@@ -1,4 +1,4 @@
-// Golden bytes of docs/specification/actor-format.md. A failure here means that stored logs or
+// Golden bytes of a shard's commands and rows. A failure here means that stored logs or
 // states can no longer be read: do not update the expected bytes.
 #include <catch2/catch.hpp>
 

@@ -1,5 +1,5 @@
-// Golden bytes of a live run; see docs/specification/journal.md. A failure here means that stored
-// logs or states can no longer be read: do not update the expected bytes.
+// Golden bytes of a live run; see durable/workflow/journal_storage.cpp. A failure here means that
+// stored logs or states can no longer be read: do not update the expected bytes.
 #include <catch2/catch.hpp>
 #include <random>
 #include <set>

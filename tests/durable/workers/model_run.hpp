@@ -1,4 +1,5 @@
-// model_run: what a worker keeps of one live run, as docs/specification/runs.md describes it.
+// model_run: what a worker keeps of one live run, as
+// docs/specification/worker-protocol.md#live-runs describes it.
 // Independent of exchanges and of how attempts run.
 //
 // Its function follows a plan such as "ee|sg": it starts the steps of one round together, and waits

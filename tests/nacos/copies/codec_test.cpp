@@ -1,4 +1,4 @@
-// The bytes of docs/specification/wire-format.md#ephemeral-instances.
+// The bytes of nacos/naming/copies/copies_codec.cpp.
 #include <catch2/catch.hpp>
 
 #include "nacos/naming/copies/copies_codec.hpp"

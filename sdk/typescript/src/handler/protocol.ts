@@ -1,4 +1,4 @@
-// What a worker receives, as docs/specification/workers.md and runs.md define it.
+// What a worker receives, as docs/specification/worker-protocol.md defines it.
 
 export interface Item {
   kind: "call" | "query" | "message" | "request" | "response" | "timer" | "check";

@@ -3,7 +3,7 @@
 import { InvalidValue } from "../errors.js";
 import { writeJson, writeNumber, writeString } from "./json.js";
 
-/** A type of docs/specification/workers.md. */
+/** A type of docs/specification/worker-protocol.md#values. */
 export type WireType =
   | string
   | { enum: string[] }

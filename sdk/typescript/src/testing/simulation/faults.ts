@@ -13,7 +13,7 @@ export interface StubAttempt extends UndoAttempt<unknown> {
 /** Takes the place of a step's action. */
 export type Stub = (attempt: StubAttempt) => unknown;
 
-/** See the actions `effect-*` in docs/specification/plans.md. */
+/** See the actions `effect-*` in durable/testing/explore/plan.hpp. */
 export interface Fault {
   kind: "late" | "slow" | "error" | "lost" | "repeat" | "reject";
   /** Milliseconds or attempts. */

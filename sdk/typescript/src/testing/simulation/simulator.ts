@@ -1,5 +1,5 @@
-// The child process troupe-simulator, as docs/specification/simulator.md defines it. It keeps this
-// process alive only while a reply is due, and ends with it.
+// The child process troupe-simulator, as docs/specification/worker-protocol.md#the-simulator
+// defines it. It keeps this process alive only while a reply is due, and ends with it.
 
 import { spawn, type ChildProcess } from "node:child_process";
 import type { Socket } from "node:net";

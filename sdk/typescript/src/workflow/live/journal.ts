@@ -1,6 +1,6 @@
 // What the owner knows of a run's journal, and the records that it has not sent yet. The records
-// are those of docs/specification/runs.md. Values are kept as JSON text, so that each replay gets
-// its own objects. Independent of the workflow's function.
+// are those of docs/specification/worker-protocol.md#records. Values are kept as JSON text, so that
+// each replay gets its own objects. Independent of the workflow's function.
 
 import { messageOf } from "../../errors.js";
 import { SDK_LEVEL, type FailureCause, type RunRecord } from "../../handler/protocol.js";
