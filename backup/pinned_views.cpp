@@ -113,7 +113,12 @@ raft::expected<std::string, error> pinned_group::part(std::uint64_t number) {
     return raft::unexpected(
         error{error_code::invalid_argument, "part: parts must be read in order", {}});
   }
-  auto made = next_part();
+  std::string made;
+  try {
+    made = next_part();
+  } catch (const std::runtime_error& corrupt) {
+    return raft::unexpected(error{error_code::storage_failed, corrupt.what(), {}});
+  }
   if (const auto read = state_.records->read_status(); !read.ok()) {
     return raft::unexpected(error{error_code::storage_failed, read.message(), {}});
   }
@@ -147,18 +152,22 @@ std::string pinned_group::next_part() {
   // A node that does not run the shard has not declared it as a cluster record.
   const auto mark_key = data_space + row_key(row_kind::restore);
   std::string part(1, static_cast<char>(part_kind::records));
-  const auto from = from_;
-  state_.records->scan({}, from, [&](std::string_view key, std::string_view value) {
-    from_.assign(key).push_back('\0');
+  // Copies, because a part that throws must start at the same key when it is read again.
+  auto next_from = from_;
+  auto sum = sum_;
+  state_.records->scan({}, from_, [&](std::string_view key, std::string_view value) {
+    next_from.assign(key).push_back('\0');
     const auto saved = rewritten(key, value);
     const codec::backup_record r{key.front(), key.substr(1), saved.empty() ? value : saved};
     if ((r.space == data_space || r.space == own_space) && !(is_shard && key == mark_key) &&
         !persistence::tells_of_cluster(group_, r)) {
-      sum_.add(r);
+      sum.add(r);
       codec::append_record(part, r);
     }
     return part.size() < codec::backup_frame_bytes;
   });
+  from_ = std::move(next_from);
+  sum_ = std::move(sum);
   return part.size() > 1 ? part : end();
 }
 

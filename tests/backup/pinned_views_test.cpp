@@ -75,6 +75,18 @@ TEST_CASE("a pinned shard with an unfinished restore cannot be saved") {
       Catch::Contains("unfinished"));
 }
 
+TEST_CASE("a part with a corrupt shard row fails each time that it is read") {
+  const auto records = std::make_shared<fixed_records>();
+  records->all = {{"dm", "\xc1"}, {"dn", "later"}};
+  pinned_group shard(raft::group_id{5}, {{}, records}, saved_as::stopped_shard);
+  REQUIRE(shard.part(0));
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    const auto part = shard.part(1);
+    REQUIRE_FALSE(part);
+    CHECK(part.error().code == error_code::storage_failed);
+  }
+}
+
 TEST_CASE("an ordinary group keeps the keys that have a meaning in a shard") {
   const auto records = std::make_shared<fixed_records>();
   records->all = {{"dm", "one"}, {"dy", "two"}};
