@@ -15,6 +15,7 @@ struct waiting_polls::poll {
   completion done;
   std::uint64_t wait_end_ms = 0;
   std::uint64_t deadline_ms = 0;
+  std::uint64_t arrival = 0;
   std::optional<response> last_reply{};
   bool is_last_query = false;
   bool is_cancelled = false;
@@ -29,6 +30,10 @@ struct waiting_polls::poll {
     return now_ms > wait_end_ms + (deadline_ms - wait_end_ms) / 2;
   }
 };
+
+bool waiting_polls::by_arrival::operator()(const poll_ptr& a, const poll_ptr& b) const {
+  return a->arrival < b->arrival;
+}
 
 result without_update(const poll_query& query) {
   if (!query.after) {
@@ -47,6 +52,7 @@ std::function<void()> waiting_polls::add(poll_query query, std::uint64_t timeout
   const auto p = std::make_shared<poll>(
       poll{std::move(query), std::move(done), now_ms + wait_ms, now_ms + timeout_ms});
   std::unique_lock lock(mutex_);
+  p->arrival = ++arrivals_;
   // Before the query, so that no commit falls between the reply and the wait.
   auto& of_actor = by_actor_[p->query.actor];
   of_actor.insert(p);

@@ -74,6 +74,10 @@ class waiting_polls : public std::enable_shared_from_this<waiting_polls> {
   struct poll;
   using poll_ptr = std::shared_ptr<poll>;
   using schedule = std::multimap<std::uint64_t, poll_ptr>;
+  /// The order of the pointers would differ between two runs of a simulation with the same seed.
+  struct by_arrival {
+    bool operator()(const poll_ptr& a, const poll_ptr& b) const;
+  };
 
   void send_queries(const std::vector<poll_ptr>& polls, std::uint64_t now_ms);
   void replied(const poll_ptr& p, result outcome);
@@ -91,9 +95,10 @@ class waiting_polls : public std::enable_shared_from_this<waiting_polls> {
   const query_sender send_;
   const std::function<void()> wake_;
   mutable std::mutex mutex_;
-  std::map<actor_address, std::set<poll_ptr>> by_actor_;
+  std::map<actor_address, std::set<poll_ptr, by_arrival>> by_actor_;
   schedule due_;                          ///< those without a query in flight; 0: in the queue
   std::optional<event_cursor> last_end_;  ///< from keys_changed(), since the last reload
+  std::uint64_t arrivals_ = 0;
   std::size_t size_ = 0;
   std::size_t in_flight_ = 0;
   std::optional<error_code> released_with_;

@@ -1,5 +1,6 @@
 #include "durable/host/waiting_polls.hpp"
 
+#include <algorithm>
 #include <catch2/catch.hpp>
 #include <deque>
 #include <utility>
@@ -124,6 +125,28 @@ TEST_CASE("polls with the same query share one, but none that was sent before th
   REQUIRE(r.queries.size() == (is_same ? 1 : 2));
   r.reply({.events = {{"e", {}}}});
   CHECK(r.completed.size() == (is_same ? 2 : 1));
+}
+
+TEST_CASE("a change completes the polls of an actor in the order of their arrival") {
+  constexpr std::size_t count = 100;
+  rig r;
+  const auto reply_to_all = [&r](const poll_reply& with) {
+    r.polls->run(2);
+    while (!r.queries.empty()) r.reply(with);
+  };
+  // The later rounds reuse freed memory, so the addresses of their polls do not rise.
+  for (int round = 0; round < 3; ++round) {
+    std::vector<std::size_t> order;
+    for (std::size_t i = 0; i < count; ++i) {
+      r.polls->add({.actor = {"t", "a"}, .wait_ms = 5'000}, 100'000, 1,
+                   [&order, i](const result&) { order.push_back(i); });
+    }
+    reply_to_all({.cursor = {1, 2, 3}});
+    r.change("a");
+    reply_to_all({.events = {{"e", {}}}});
+    REQUIRE(order.size() == count);
+    CHECK(std::ranges::is_sorted(order));
+  }
 }
 
 TEST_CASE("a poll does not miss a change while its query is in flight") {
