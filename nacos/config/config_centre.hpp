@@ -72,6 +72,8 @@ class config_centre : public std::enable_shared_from_this<config_centre> {
 
   /// What requests and answers of clients are counted in; may be null.
   [[nodiscard]] const std::shared_ptr<actors::memory_budget>& memory() const { return memory_; }
+  /// The largest request body that this node accepts.
+  [[nodiscard]] std::uint64_t body_bytes_max() const { return body_bytes_max_; }
   [[nodiscard]] const view_ptr& view() const { return view_; }
   [[nodiscard]] const config_table& table() const { return *table_; }
   [[nodiscard]] config_polls& polls() const { return *polls_; }
@@ -87,6 +89,7 @@ class config_centre : public std::enable_shared_from_this<config_centre> {
   raft::node_id node_;
   std::function<std::uint64_t()> now_ms_;
   std::shared_ptr<actors::memory_budget> memory_;
+  std::uint64_t body_bytes_max_;
   std::chrono::milliseconds agreed_wait_;
   std::shared_ptr<const config_table> table_;
   std::shared_ptr<config_polls> polls_;

@@ -9,7 +9,7 @@
 //
 // The metadata is UTF-8, and may have a byte order mark and CRLF. Contents are stored byte for
 // byte. A data id "cipher-…" is rejected unless its metadata has `encryptedDataKey`, which is empty
-// if it is not encrypted. An export fails beyond the import's limits, except that on its own size.
+// if it is not encrypted. An export fails beyond the import's limits.
 #pragma once
 
 #include <cstdint>

@@ -18,6 +18,9 @@ namespace {
 
 namespace cfg = processors::config;
 
+/// Reserved for the multipart form in which an import uploads the archive.
+constexpr std::size_t upload_form_bytes = 4U << 10U;
+
 bool fits(std::string_view pattern, std::string_view text) {
   return pattern.empty() || processors::matches_wildcard(pattern, text);
 }
@@ -102,6 +105,11 @@ class config_export : public std::enable_shared_from_this<config_export> {
   void finish() {
     auto archive = std::move(archive_).finish();
     if (!archive) return call_->respond(config_invalid(dialect_, archive.error()));
+    if (archive->size() + upload_form_bytes > centre_->body_bytes_max()) {
+      const auto why = "an archive of " + std::to_string(archive->size()) +
+                       " bytes is too large to import; export one group at a time";
+      return call_->respond(config_invalid(dialect_, why));
+    }
     if (const auto opened = zip_reader::open(*archive, archive_limits); !opened) {
       return call_->respond(config_invalid(
           dialect_,

@@ -168,6 +168,25 @@ TEST_CASE("an export of highly compressible content imports again", "[config]") 
   CHECK(import_into(client, "to", exported).at("data") == all_imported(1));
 }
 
+TEST_CASE("an export fails if its archive is too large to upload", "[config]") {
+  http::server_options options;
+  options.body_bytes_max = 16'384;
+  const running_server s(options);
+  auto client = s.connect();
+  for (unsigned group = 1; group <= 4; ++group) {
+    std::mt19937 random(group);
+    // Random letters compress to about 6,000 bytes.
+    std::string content(10'000, 'a');
+    for (auto& c : content) c = static_cast<char>('a' + (random() % 26));
+    const auto form = "dataId=a&group=g" + std::to_string(group) + "&content=";
+    REQUIRE(client.form("POST", configs, form + content).body == "true");
+  }
+  CHECK(s.get(configs + "?exportV2=true").status == 400);
+  const auto one_group = s.get(configs + "?exportV2=true&group=g1");
+  REQUIRE(one_group.status == 200);
+  CHECK(import_into(client, "to", one_group.body).at("data") == all_imported(1));
+}
+
 TEST_CASE("an application name must be UTF-8, like the metadata that exports it", "[config]") {
   const running_server s;
   auto client = s.connect();
