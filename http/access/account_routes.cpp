@@ -487,8 +487,15 @@ void account_api::add_permission(const exchange_ptr& call, const naming_paramete
     return call->respond(*bad);
   }
   if (auto bad = check_worker_permission(resource, action)) return call->respond(*bad);
-  if (!resource_pattern::parse(resource)) {
+  const auto pattern = resource_pattern::parse(resource);
+  if (!pattern) {
     return call->respond(caused_by(400, "resource: must be namespace:group:name, as in dev:*:*"));
+  }
+  // Every request for actors names TYPE/KEY.
+  if (pattern->namespace_id == actor_namespace &&
+      pattern->name.find_first_of("/*") == std::string::npos) {
+    return call->respond(
+        caused_by(400, "resource: must be @actor:APP:TYPE/KEY, as in @actor:shop:order/*"));
   }
   if (auto bad = check_action(resource, action)) return call->respond(*bad);
   propose_permission(call, auth::verb_permission_add, p, rest_result_ok("add permission ok!"));

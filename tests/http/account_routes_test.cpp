@@ -162,6 +162,18 @@ TEST_CASE_METHOD(secured_server, "permissions are given, listed and taken", "[ac
   CHECK(json::parse(get(permissions, by).body)["totalCount"] == 0);
 }
 
+TEST_CASE_METHOD(secured_server, "a permission for actors needs a key or a wildcard", "[access]") {
+  const auto by = as("nacos");
+  add_user("ann", "dev", "dev:*:*", "r");
+  const auto grant = [&](const std::string& resource) {
+    return form("POST", permissions, "role=dev&action=r&resource=" + resource, by).status;
+  };
+  CHECK(grant("@actor:shop:order") == 400);
+  CHECK(grant("@actor:shop:") == 400);
+  CHECK(grant("@actor:shop:order/o-1") == 200);
+  CHECK(grant("@actor:shop:*") == 200);
+}
+
 TEST_CASE_METHOD(secured_server, "a bad name or password is refused with its limit", "[access]") {
   const auto by = as("nacos");
   const auto told = [&](const std::string& body) {
