@@ -25,7 +25,7 @@ using lines = std::vector<std::string>;
 
 namespace {
 
-// What a follower has received.
+// What a follower has received, without the log indexes in the cursors.
 class received {
  public:
   static std::shared_ptr<received> from(const troupe::group& tenant) {
@@ -34,8 +34,11 @@ class received {
       const std::lock_guard lock(all->guard_);
       all->lines_.push_back(line);
     };
+    const auto change = [add](const std::string& line) {
+      add(line.substr(0, line.find('.')) + line.substr(line.find(' ')));
+    };
     const auto end = [add](const troupe::error& why) { add(std::string(name_of(why.code))); };
-    follow(std::make_shared<follower>(follower{tenant, 0, add, end}));
+    follow(std::make_shared<follower>(follower{tenant, "0", change, end}));
     return all;
   }
   lines so_far() {
@@ -74,7 +77,8 @@ TEST_CASE("a lease ends at its deadline, unless it is renewed") {
   CHECK(replica.query("holder door").data.empty());
   CHECK(replica.apply("release door 1").error == "the lease has ended");
   CHECK(std::stoll(replica.apply("acquire door bob 1000").data) > 1);
-  CHECK(replica.query("changes 1").data == "2 expired door ann\n3 acquired door bob\n");
+  CHECK(replica.query("changes 1.1").data == "2.4 expired door ann\n3.6 acquired door bob\n");
+  CHECK_FALSE(replica.query("changes 1.2").success);  // change 1 of another history
 }
 
 TEST_CASE("no lease ends early and no change is missed, with a fast clock and killed leaders") {

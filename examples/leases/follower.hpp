@@ -4,7 +4,6 @@
 #pragma once
 
 #include <chrono>
-#include <cstdint>
 #include <functional>
 #include <memory>
 #include <sstream>
@@ -12,8 +11,8 @@
 #include <troupe/group.hpp>
 
 struct follower {
-  troupe::group tenant;   // under its exact name, so that it never follows a later tenant
-  std::int64_t seen = 0;  // the number of the last change; store it with what the changes did
+  troupe::group tenant;      // under its exact name, so that it never follows a later tenant
+  std::string cursor = "0";  // of the last change; store it with what the changes did
   // Both run on a thread of the client, and must not block.
   std::function<void(const std::string& change)> on_change;
   std::function<void(const troupe::error& why)> on_end;
@@ -29,10 +28,13 @@ inline void follow(const std::shared_ptr<follower>& f, troupe::raft::log_index a
       return has_waited ? follow(f) : f->on_end(r.error());
     }
     std::istringstream lines{std::string(r->data.view())};
-    for (std::string change; std::getline(lines, change); ++f->seen) f->on_change(change);
+    for (std::string change; std::getline(lines, change);) {
+      f->on_change(change);
+      f->cursor = change.substr(0, change.find(' '));
+    }
     // Only an empty page shows that nothing is left at that index.
     follow(f, r->data.view().empty() ? r->index : troupe::raft::log_index{});
   };
-  f->tenant.query(troupe::shared_bytes("changes " + std::to_string(f->seen)),
+  f->tenant.query(troupe::shared_bytes("changes " + f->cursor),
                   {.timeout = std::chrono::seconds{30}, .after = after}, receive);
 }

@@ -5,7 +5,9 @@
 //              renew LOCK TOKEN MS
 //              release LOCK TOKEN
 //   queries    holder LOCK              returns "OWNER TOKEN", or nothing if the lock is free
-//              changes NUMBER           returns up to 100 changes after that one, one on each line
+//              changes CURSOR           returns up to 100 changes after that one, one on each line
+//
+// A change begins with its cursor, as in "17.93 acquired door ann". The feed starts after 0.
 #pragma once
 
 #include <chrono>
@@ -32,7 +34,7 @@ class lock_table : public troupe::processor, public troupe::timed {
     const auto now_ms = c.time.time_since_epoch().count();
     auto held = find(batch, name);
     if (held && held->end_ms <= now_ms) {  // expire() has not come yet
-      end(batch, name, *held, "expired");
+      end(c, batch, name, *held, "expired");
       held.reset();
     }
 
@@ -42,13 +44,13 @@ class lock_table : public troupe::processor, public troupe::timed {
       if (!held) {
         // A counter in the state would go back with a restore or a rescue. The index never does.
         held = lease{who, static_cast<std::int64_t>(c.index.value())};
-        add_change(batch, "acquired " + name + " " + who);
+        add_change(c, batch, "acquired " + name + " " + who);
       }
     } else if (!held || std::to_string(held->token) != who) {
       return troupe::reply::refused("the lease has ended");
     }
     if (verb == "release") {
-      end(batch, name, *held, "released");
+      end(c, batch, name, *held, "released");
     } else {
       extend(batch, name, *held, now_ms + lease_ms);
     }
@@ -69,19 +71,18 @@ class lock_table : public troupe::processor, public troupe::timed {
     batch.scan("due/", {}, [&](std::string_view, std::string_view name) {
       const auto held = find(batch, name).value();
       if (held.end_ms > c.time.time_since_epoch().count()) return false;
-      end(batch, std::string(name), held, "expired");
+      end(c, batch, std::string(name), held, "expired");
       return --left > 0;
     });
   }
 
   troupe::reply query(std::string_view request, const troupe::state_view& view) const override {
     std::istringstream words{std::string(request)};
-    std::string verb, name;
-    std::int64_t seen = 0;
+    std::string verb, name, cursor;
     words >> verb;
-    if (verb == "changes" && words >> seen && seen >= 0) return changes_after(seen, view);
+    if (verb == "changes" && words >> cursor) return changes_after(cursor, view);
     if (verb != "holder" || !(words >> name)) {
-      return troupe::reply::refused("use holder LOCK or changes NUMBER");
+      return troupe::reply::refused("use holder LOCK or changes CURSOR");
     }
     const auto held = find(view, name);
     return troupe::reply::ok(held ? held->owner + " " + std::to_string(held->token) : "");
@@ -121,27 +122,32 @@ class lock_table : public troupe::processor, public troupe::timed {
               held.owner + " " + std::to_string(held.token) + " " + std::to_string(end_ms));
   }
 
-  static void end(troupe::state_batch& batch, const std::string& name, const lease& held,
-                  const std::string& how) {
+  static void end(const troupe::command& c, troupe::state_batch& batch, const std::string& name,
+                  const lease& held, const std::string& how) {
     batch.erase("due/" + padded(held.end_ms) + name);
     batch.erase("lock/" + name);
-    add_change(batch, how + " " + name + " " + held.owner);
+    add_change(c, batch, how + " " + name + " " + held.owner);
   }
 
   static constexpr std::int64_t changes_kept = 10'000;
 
-  static void add_change(troupe::state_batch& batch, const std::string& text) {
+  // A restore or a rescue gives out numbers again, but never a log index. So a cursor has both.
+  static void add_change(const troupe::command& c, troupe::state_batch& batch,
+                         const std::string& text) {
     const std::int64_t number = std::stoll(batch.get("changes").value_or("0")) + 1;
+    const auto cursor = std::to_string(number) + "." + std::to_string(c.index.value());
     batch.put("changes", std::to_string(number));
-    batch.put("change/" + padded(number), std::to_string(number) + " " + text);
+    batch.put("change/" + padded(number), cursor + " " + text);
     if (number > changes_kept) batch.erase("change/" + padded(number - changes_kept));
   }
 
-  static troupe::reply changes_after(std::int64_t seen, const troupe::state_view& view) {
+  static troupe::reply changes_after(const std::string& cursor, const troupe::state_view& view) {
+    std::int64_t seen = 0;
+    std::istringstream{cursor} >> seen;
     const std::int64_t last = std::stoll(view.get("changes").value_or("0"));
-    if (seen > last || seen < last - changes_kept) {
-      return troupe::reply::refused("the feed does not continue from there");
-    }
+    const auto stored = view.get("change/" + padded(seen)).value_or("");
+    const bool continues = cursor == "0" ? last <= changes_kept : stored.starts_with(cursor + " ");
+    if (!continues) return troupe::reply::refused("the feed does not continue from there");
     std::string lines;
     int left = 100;
     view.scan("change/", "change/" + padded(seen + 1), [&](auto, std::string_view line) {

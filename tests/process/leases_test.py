@@ -3,6 +3,7 @@ examples/leases."""
 
 import concurrent.futures
 import json
+import re
 import unittest
 
 import file_gate
@@ -29,12 +30,13 @@ class LeasesCase(KindsCase):
         node.prefix = ["env", f"LD_PRELOAD={library}", f"CLOCK_OFFSET_S={offset_s}"]
 
     def await_changes(self, cluster, seen):
+        """The changes after the first `seen`, without the log indexes in their cursors."""
         index = "0"
         while True:
             read = json.loads(self.ctl(cluster, "--output", "json", "group", "query", ACME,
-                                       "changes", str(seen), "--after", index))
-            if read["answer"]:
-                return read["answer"].splitlines()
+                                       "changes", "0", "--after", index))
+            if later := read["answer"].splitlines()[seen:]:
+                return [re.sub(r"\.\d+", "", line, count=1) for line in later]
             index = read["index"]
 
     def holder(self, cluster, lock):
@@ -88,6 +90,21 @@ class TimeTest(LeasesCase):
 
 
 class RequestsTest(LeasesCase):
+    def test_the_feed_rejects_the_cursor_of_a_change_that_a_restore_has_discarded(self):
+        cluster = self.make("a")
+        cluster.start()
+        self.ctl(cluster, "group", "create", ACME)
+        self.ctl(cluster, "group", "call", ACME, "acquire saved ann 3600000")
+        path, _ = self.back_up(cluster)
+        self.ctl(cluster, "group", "call", ACME, "acquire discarded ann 3600000")
+        changes = ("group", "query", ACME, "changes")
+        saved, discarded = (line.split()[0]
+                            for line in self.ctl(cluster, *changes, "0").splitlines())
+        self.ctl(cluster, "restore", path, "--group", ACME, "--replace")
+        self.ctl(cluster, "group", "call", ACME, "acquire later bob 3600000")
+        self.assertIn("does not continue", self.ctl(cluster, *changes, discarded, code=1))
+        self.assertRegex(self.ctl(cluster, *changes, saved), r"^2\.\d+ acquired later bob$")
+
     def test_a_query_waits_and_a_repeated_removal_spares_a_later_group(self):
         cluster = self.make("a")
         cluster.start()

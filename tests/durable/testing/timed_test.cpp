@@ -50,11 +50,13 @@ TEST_CASE("deadlines outlast faults, a node that is down for days, and a restore
   is_in_place ? cluster.restore_in_place(saved) : cluster.restore(saved);
   for (int node = 1; node <= cluster.nodes(); ++node) cluster.set_clock_offset(node, 72h);
   query_options wait{.timeout = 1min, .after = raft::log_index{}};
-  for (auto read = cluster.query("changes 2", wait); read.value().data.view().empty();) {
+  const auto changes = "changes 2." + to_string(week);
+  for (auto read = cluster.query(changes, wait); read.value().data.view().empty();) {
     wait.after = read->index;
-    read = cluster.query("changes 2", wait);
+    read = cluster.query(changes, wait);
   }
-  CHECK(cluster.query("changes 2").value().data.view() == "3 expired day ann\n");
+  CHECK_THAT(std::string(cluster.query(changes).value().data.view()),
+             Catch::Matches("3[.][0-9]+ expired day ann\n"));
   CHECK(holder_in(cluster, "week") == "ann " + to_string(week));
 }
 
