@@ -159,18 +159,29 @@ class remote_backend : public groups::timed_backend,
 /// Why the last node that was reached let the client in, or not: for whoever waited in vain.
 class last_refusal {
  public:
-  void set(std::string why) {
+  using admission = std::shared_ptr<const bool>;
+
+  void set(error why) {
     const std::lock_guard lock(guard_);
-    why_ = std::move(why);
+    // After repeated wrong passwords, a node responds with `overloaded` without checking them.
+    if (why.code == error_code::refused || why_.code != error_code::refused) why_ = std::move(why);
   }
-  [[nodiscard]] std::string get() const {
+  /// A node has accepted the client. Hold the result for as long as that connection is open.
+  [[nodiscard]] admission admit() {
     const std::lock_guard lock(guard_);
-    return why_;
+    why_ = error{};
+    return admitted_;
+  }
+  /// The code is `refused` only if no node serves the client.
+  [[nodiscard]] error get() const {
+    const std::lock_guard lock(guard_);
+    return admitted_.use_count() == 1 ? why_ : error{error_code::no_leader, why_.message, {}};
   }
 
  private:
   mutable std::mutex guard_;
-  std::string why_;
+  error why_;
+  const admission admitted_ = std::make_shared<const bool>(true);
 };
 
 class client::internals {
@@ -225,14 +236,18 @@ class client::internals {
     l.hello.cluster = options_.cluster;
     l.credentials = {options_.user, options_.password};
     l.refused = [refusals = refusals_, address](const codec::hello_reply& why) {
-      refusals->set(address + " rejects this client: " + why.message);
+      refusals->set(error{why.code, address + " rejects this client: " + why.message, {}});
     };
-    l.accept = [refusals = refusals_](const codec::hello_reply&) {
-      refusals->set({});
+    const auto held = std::make_shared<last_refusal::admission>();
+    l.accept = [refusals = refusals_, held](const codec::hello_reply&) {
+      *held = refusals->admit();
       return true;
     };
+    l.closed = [held] { held->reset(); };
     l.tls = options_.tls;
-    l.tls_failed = [refusals = refusals_](const std::string& why) { refusals->set(why); };
+    l.tls_failed = [refusals = refusals_](const std::string& why) {
+      refusals->set(error{error_code::unreachable, why, {}});
+    };
     l.io = &io_;
     // A node that is cut off must not hold requests much longer than its groups do without it.
     l.ping_interval = std::chrono::milliseconds{250};

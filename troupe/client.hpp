@@ -34,7 +34,7 @@ class client : public group_catalog {
  public:
   /// Returns at once and connects in the background; requests wait for a connection until their
   /// timeout. Fails with invalid_argument if there is no endpoint or one is not host:port. If the
-  /// nodes reject the credentials, requests fail with no_leader, and the message gives the reason.
+  /// nodes reject the credentials, requests fail at their timeout with refused and access_denied.
   static raft::expected<std::unique_ptr<client>, error> connect(client_options options);
   /// Completes every request in flight, possibly with outcome_unknown, and joins the threads. In a
   /// completion it cannot, and aborts the process with a message.

@@ -98,8 +98,10 @@ void let_idle_nodes_go(router_self self) {
 
 void give_up(const router_state& state, const client_request& r) {
   auto why = "no node of the cluster could accept the request for group '" + r.request.group + "'";
-  if (const auto refusal = state.options.refusal(); !refusal.empty()) why += ": " + refusal;
-  r.done->fail(error_code::no_leader, why);
+  const auto refusal = state.options.refusal();
+  if (!refusal.message.empty()) why += ": " + refusal.message;
+  if (refusal.code != error_code::refused) return r.done->fail(error_code::no_leader, why);
+  r.done->fail(error{error_code::refused, why, {}, error_reason::access_denied});
 }
 
 /// What the caller hears of a request that a link takes to its end.

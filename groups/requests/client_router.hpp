@@ -23,8 +23,9 @@ struct client_router_options {
   std::vector<std::string> endpoints;
   std::function<actors::peer_link_actor(std::size_t node, const std::string& address)> make_link;
   actors::ticker_actor ticker;
-  /// Why nodes do not let the client in; empty: they do.
-  std::function<std::string()> refusal = [] { return std::string(); };
+  /// Why nodes do not let the client in; without a message, they do. With the code `refused`,
+  /// a request that no node has accepted fails with that code instead of no_leader.
+  std::function<error()> refusal = [] { return error{}; };
 };
 
 client_router_actor spawn_client_router(caf::actor_system& system, client_router_options options);

@@ -26,14 +26,16 @@ TEST_CASE("an authenticated client is served, and a rejected one receives the re
     return (*client)->group("counter").propose("7", p).get();
   };
   CHECK(text_of(ask("secret", patience)) == "7");
-  std::string told;
+  error why;
   // The reply to the hello may arrive after the first request has timed out.
   REQUIRE(eventually([&] {
     const auto refused = ask("wrong", std::chrono::milliseconds(300));
     REQUIRE_FALSE(refused);
-    told = refused.error().message;
-    return told.find("rejects this client: user not found!") != std::string::npos;
+    why = refused.error();
+    return why.message.contains("rejects this client: user not found!");
   }));
+  CHECK(why.code == error_code::refused);
+  CHECK(why.reason == error_reason::access_denied);
 }
 
 }  // namespace client_check_test
