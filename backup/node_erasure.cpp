@@ -6,6 +6,7 @@
 #include <thread>
 #include <vector>
 
+#include "actors/applying/apply_monitor.hpp"
 #include "actors/logging.hpp"
 #include "actors/system_clock.hpp"
 #include "backup/awaited.hpp"
@@ -131,6 +132,7 @@ class erasure_run {
     std::vector<awaited<error>> compactions;
     for (const auto& replica : now->groups) {
       auto& targets = targets_[replica.name];
+      firsts_[replica.id] = replica.core.first;
       if (!replica.available) {
         obstacle = "group " + replica.name + " is not running";
       } else if (!targets.last && is_deleting(replica, targets)) {
@@ -176,8 +178,9 @@ class erasure_run {
       if (!*has_more) break;
     }
     auto done = parts_.states->scrub([this] { return pause(); });
+    if (done.ok()) done = parts_.monitors->faults().forget_compacted(firsts_);
     // Otherwise a power loss could bring the deleted files back.
-    for (const auto* name : {"log", "state"}) {
+    for (const auto* name : {"log", "state", "."}) {
       if (done.ok()) done = persistence::sync_directory(path_of(name));
     }
     if (done.ok()) actors::log_info("deleted data was erased from the data directory");
@@ -190,6 +193,7 @@ class erasure_run {
   erasure_request wanted_;
   std::chrono::milliseconds waited_{};
   std::map<std::string, replica_targets> targets_;
+  std::map<raft::group_id, raft::log_index> firsts_;  ///< where each log starts
 };
 
 }  // namespace

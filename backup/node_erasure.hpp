@@ -12,7 +12,7 @@
 //   `ephemeral`       is replaced by the current Nacos instances
 //   `written-back.new`  is deleted after a failed write and at each start
 //   `state.damaged/`  an operator deletes it
-//   `faults`          has the key of an actor that has crashed the node, and is not erased
+//   `faults`          loses the crashes and hangs at compacted entries, which name actors
 //
 // The others have only names of groups and nodes, and numbers: `lock`, `identity`, `roster`,
 // `lineage`, `foundings`, `protection`, `rescued`, `given-up`, `origin`, `last-backup`,

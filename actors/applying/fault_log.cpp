@@ -16,6 +16,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <sstream>
 #include <string_view>
 #include <utility>
@@ -121,7 +122,7 @@ fault_log::fault_log(std::string path, process_identity identity)
   std::istringstream lines(*text);
   // A last line without a newline is truncated.
   for (std::string line; std::getline(lines, line) && !lines.eof();) read_line(line);
-  rewrite();
+  rewrite_or_warn();
 }
 
 void fault_log::read_line(const std::string& line) {
@@ -155,8 +156,8 @@ void fault_log::read_line(const std::string& line) {
   }
 }
 
-void fault_log::rewrite() const {
-  if (path_.empty()) return;
+persistence::status fault_log::rewrite() const {
+  if (path_.empty()) return {};
   std::string text;
   for (const auto& [group, entries] : crashes_) {
     for (const auto& [at, record] : entries) {
@@ -182,11 +183,13 @@ void fault_log::rewrite() const {
   for (const auto& [group, fault] : differences_) {
     text += fault_line(data_word, group, fault.at, static_cast<unsigned>(fault.state)).text();
   }
-  if (text.empty()) {
-    ::unlink(path_.c_str());
-  } else if (const auto written = persistence::replace_file(path_, text); !written.ok()) {
-    log_warning("{}", written.message());
-  }
+  if (!text.empty()) return persistence::replace_file(path_, text);
+  if (::unlink(path_.c_str()) == 0 || errno == ENOENT) return {};
+  return persistence::system_failure("delete", path_);
+}
+
+void fault_log::rewrite_or_warn() const {
+  if (const auto written = rewrite(); !written.ok()) log_warning("{}", written.message());
 }
 
 void fault_log::record_crash(raft::group_id group, entry_id at,
@@ -270,7 +273,7 @@ void fault_log::allow_queries(raft::group_id group, const std::string& actor,
   if (found == queries_.end() || !found->second.contains(actor)) return;
   if (index <= found->second.at(actor).applied) return;
   found->second.erase(actor);
-  rewrite();
+  rewrite_or_warn();
 }
 
 void fault_log::record_difference(raft::group_id group, const replica_fault& fault) {
@@ -291,7 +294,20 @@ replica_fault fault_log::difference(raft::group_id group) const {
 
 void fault_log::forget(raft::group_id group) {
   const std::scoped_lock lock(guard_);
-  if (crashes_.erase(group) + differences_.erase(group) + queries_.erase(group) > 0) rewrite();
+  if (crashes_.erase(group) + differences_.erase(group) + queries_.erase(group) > 0) {
+    rewrite_or_warn();
+  }
+}
+
+persistence::status fault_log::forget_compacted(
+    const std::map<raft::group_id, raft::log_index>& firsts) {
+  const std::scoped_lock lock(guard_);
+  for (auto& [group, entries] : crashes_) {
+    const auto first = firsts.find(group);
+    if (first == firsts.end()) continue;
+    entries.erase(entries.begin(), entries.lower_bound(entry_id{.index = first->second}));
+  }
+  return rewrite();
 }
 
 }  // namespace troupe::actors

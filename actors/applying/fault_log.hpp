@@ -18,6 +18,7 @@
 
 #include "actors/applying/handler_name.hpp"
 #include "codec/replica_report.hpp"
+#include "persistence/status.hpp"
 #include "raft/types.hpp"
 
 namespace troupe::actors {
@@ -81,6 +82,9 @@ class fault_log {
 
   /// The group was removed from this node.
   void forget(raft::group_id group);
+  /// Drops the crashes and hangs before the first entry of each group's log, which no replica
+  /// applies again. Their lines name actors, so an erasure must know if the file still has them.
+  persistence::status forget_compacted(const std::map<raft::group_id, raft::log_index>& firsts);
 
  private:
   struct crash_record {
@@ -96,7 +100,8 @@ class fault_log {
   };
 
   void read_line(const std::string& line);
-  void rewrite() const;
+  [[nodiscard]] persistence::status rewrite() const;
+  void rewrite_or_warn() const;
 
   std::string path_;
   process_identity identity_;

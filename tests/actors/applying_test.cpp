@@ -183,6 +183,17 @@ TEST_CASE("the handler of a crash or a hang outlives the process, whatever its k
   CHECK_FALSE(file.suspends({2, 1}, poison));
 }
 
+TEST_CASE("the crashes before the first entry of a log are forgotten, also in the file") {
+  const fault_file file;
+  const actors::entry_id later{next(poison.index), poison.term};
+  file.crash({1, 1}, poison);
+  file.crash({1, 1}, later);
+  REQUIRE(actors::fault_log(file.path, {1, 1}).forget_compacted({{file.group, later.index}}).ok());
+  const auto left = actors::fault_log(file.path, {1, 1}).crashes(file.group);
+  CHECK(left.size() == 1);
+  CHECK(left.contains(later));
+}
+
 TEST_CASE("two crashes in an actor's queries reject them until a later entry allows them") {
   const fault_file file;
   const actors::handler_site site{"type", "key", "read"};

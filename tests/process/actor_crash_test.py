@@ -11,6 +11,7 @@ from cluster import TAKES_NO_SHARE, Cluster
 from ctl import ctl, ctl_json
 from ctl_accounts_test import AUTH
 from faulty_cluster import problem
+from levels import wait_for_level
 from programs import program
 from waiting import PATIENCE_S, wait_until
 
@@ -192,6 +193,23 @@ class SetAsideTest(unittest.TestCase):
         self.assertIn(self.BAD_KEY, [letter["actor"]["key"] for letter in letters])
         wait_until(lambda: not any(app["outgoing"] for app in
                                    node.get_json("/admin/v1/apps")["apps"]), "the receipt")
+
+    def test_an_erasure_removes_the_key_of_an_actor_from_the_record_of_its_crash(self):
+        self.start(1)
+        node, = self.nodes
+        wait_for_level([node])
+        self.provoke("first", "counter", "x", "risky_add", fault="overflow")
+        self.wait_problem("suspended", self.nodes)
+        at = problem(node, "suspended", "first")
+        wait_until(lambda: self.cluster.find_leader("first"), "a leader")
+        self.succeed("group", "skip", "first", "--index", str(at["index"]),
+                     "--term", str(at["term"]))
+        self.assertEqual(add(node, "first", "after"), 2)
+        self.cluster.wait_ready()
+        faults = node.data / "faults"
+        self.assertIn("counter/x", faults.read_text())
+        self.succeed("erase")
+        self.assertFalse(faults.exists())
 
     def test_a_write_that_one_replica_acknowledged_is_kept_and_the_others_are_rebuilt(self):
         self.start(3)
