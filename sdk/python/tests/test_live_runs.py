@@ -1,6 +1,7 @@
 """What the new owner of a live run does with a given journal. No node is involved."""
 
 import asyncio
+import contextlib
 import dataclasses
 import datetime
 import gc
@@ -412,3 +413,42 @@ def test_a_cancelled_step_that_completes_unread_is_reported_once():
     history = continued(flow, [])
     assert [each["step"] for each in history if "error" in each] == [1]
     assert continued(flow, history) == history[-1:]
+
+
+def reading_first_page(has_aclosing: bool, cleanup_steps: tuple[str, ...]):
+    async def flow(w: troupe.Workflow) -> None:
+        async def pages():
+            try:
+                yield 1
+            finally:
+                for name in cleanup_steps:
+                    await w.step(name, int)
+                await asyncio.sleep(0)
+
+        if has_aclosing:
+            async with contextlib.aclosing(pages()) as opened:
+                await anext(opened)
+        else:
+            async for _ in pages():
+                break
+
+    return flow
+
+
+def test_an_abandoned_generator_that_awaits_a_step_makes_the_run_stuck_until_it_is_closed():
+    history = continued(reading_first_page(False, ("close", "unlock")), [])
+    end, = (each for each in history if each["kind"] == "end")
+    assert end["phase"] == "stuck" and "aclosing (test_live_runs.py:" in end["error"]
+    history.remove(end)
+    history += continued(reading_first_page(True, ("close", "unlock")), history)
+    assert [each["state"] for each in history if each["kind"] == "result"] == ["completed"] * 2
+    assert history[-1]["phase"] == "completed"
+
+
+@pytest.mark.parametrize("rules, cleanup_steps, recorded", [
+    (None, ("close", "unlock"), ["close"]), (8, (), [])])
+def test_a_stored_run_may_abandon_any_generator_and_a_new_run_one_without_steps(
+        rules, cleanup_steps, recorded):
+    history = continued(reading_first_page(False, cleanup_steps), [], rules=rules)
+    assert [each["name"] for each in history if each["kind"] == "step"] == recorded
+    assert [each["phase"] for each in history if each["kind"] == "end"] == ["completed"]

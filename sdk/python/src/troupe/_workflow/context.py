@@ -126,8 +126,8 @@ class Workflow(Steps):
       that have an undo step become dead letters.
     - `all_tasks()` is a set, which `sorted(tasks, key=hash)` puts into a fixed order. A set in an
       input, signal or result has the same order in every replay.
-    - If you leave an `async for` early, wrap its generator in `contextlib.aclosing`. The loop does
-      not close abandoned generators, so their `finally` blocks would run only until they wait.
+    - If you leave an `async for` early, wrap its generator in `contextlib.aclosing`. Otherwise its
+      `finally` block runs only until it waits, and the run is stuck if it has started a step.
     - Python 3.12 changed the order in which `wait_for` starts tasks. If that confuses the steps of
       a run that began on Python 3.11 or earlier, the run is stuck, and needs its former worker.
       `troupe.testing.check_runs` finds such runs.

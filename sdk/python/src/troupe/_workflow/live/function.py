@@ -29,8 +29,8 @@ import sys
 import traceback
 import types
 from collections import defaultdict
-from collections.abc import Callable, Coroutine, Generator, Sequence
-from contextlib import AbstractContextManager, nullcontext
+from collections.abc import AsyncGenerator, Callable, Coroutine, Generator, Sequence
+from contextlib import AbstractContextManager, nullcontext, suppress
 from datetime import datetime, timedelta
 from typing import Any, NoReturn, cast
 
@@ -63,6 +63,8 @@ _LAST_ROUNDS_MAX = 100
 _IDENTITY = ("do", "name", "type", "key")
 _OUTSIDE_SHIELD = ("a shield waits for a step that began outside it, and the cancellation has "
                    "stopped that step; start it inside the shield")
+_ABANDONED = ("an abandoned async generator cannot await the steps of its cleanup; wrap it in "
+              "contextlib.aclosing")
 
 
 class Function:
@@ -944,6 +946,16 @@ class Function:
             # The SDKs that recorded no side had an empty `asyncio.all_tasks()`.
             self._loop.hides_tasks = (self._steps < self._journal.recorded_steps
                                       and self._task_order.side_at(self._steps + 1) is None)
+
+    def close_abandoned(self, generator: AsyncGenerator[Any, Any]) -> None:
+        """Runs its cleanup until that first waits, which earlier journals have recorded. asyncio
+        would finish it in a task, but the garbage collector would decide when that task starts."""
+        steps = self._steps
+        with suppress(StopIteration):
+            generator.aclose().send(None)
+            is_own = asyncio._get_running_loop() is self._loop
+            if self.has_rules_8 and is_own and self._steps > steps:
+                self.stick(_ABANDONED)
 
     def _note_handled(self, error: Exception, number: int) -> None:
         """For a step in an `except` or `finally` block. It only serves the text of `_diverge`."""

@@ -1,8 +1,4 @@
-"""The event loop of one run. It has no clock and no I/O, so every replay has the same order.
-
-The `finally` block of an abandoned async generator runs only until it first waits. So of two steps
-that it awaits in turn, only the first is recorded, and existing journals depend on that.
-"""
+"""The event loop of one run. It has no clock and no I/O, so every replay has the same order."""
 
 import asyncio
 import contextlib
@@ -11,7 +7,7 @@ import inspect
 import sys
 import weakref
 from collections import deque
-from collections.abc import Awaitable, Callable, Coroutine, Iterator
+from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Iterator
 from types import FrameType
 from typing import TYPE_CHECKING, Any, NoReturn, Protocol
 
@@ -40,6 +36,7 @@ class Owner(Protocol):
     def note_task(self, work: Any) -> None: ...
     def give_up(self, awaited: object) -> None: ...
     def stick_in_shield(self, task: "Task") -> None: ...
+    def close_abandoned(self, generator: AsyncGenerator[Any, Any]) -> None: ...
 
     def start_timer(self, delay_ms: int, ring: Callable[[], None],
                     sleeper: "asyncio.Future[Any] | None") -> Callable[[], None]:
@@ -159,6 +156,8 @@ class RunLoop(_EventLoop):  # type: ignore[misc]
 
     def run_until_idle(self) -> None:
         ready, rounds = self._ready, 0
+        hooks = sys.get_asyncgen_hooks()
+        sys.set_asyncgen_hooks(firstiter=None, finalizer=self._owner.close_abandoned)
         asyncio._set_running_loop(self)
         try:
             while ready and self.is_open:
@@ -173,6 +172,7 @@ class RunLoop(_EventLoop):  # type: ignore[misc]
             self._owner.crash(error)
         finally:
             asyncio._set_running_loop(None)
+            sys.set_asyncgen_hooks(*hooks)
 
     def place(self) -> str:
         """The user's line at which the newest task waits."""
