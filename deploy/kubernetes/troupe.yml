@@ -72,7 +72,7 @@ spec:
           labelSelector: {matchLabels: {app: troupe}}
       containers:
         - name: troupe
-          image: registry.example.com/troupe:0.6.0
+          image: registry.example.com/troupe:0.7.0
           command:
             - sh
             - -c

@@ -107,8 +107,7 @@ class HealthTest(unittest.TestCase):
             for node in older:
                 node.program = release
             cluster.start()
-            # A release that has today's version number differs only in its commit.
-            self.assertTrue({"version", "commit"} & wait_until(lambda: kinds(new), "findings"))
+            self.assertIn("version", wait_until(lambda: kinds(new), "findings"))
             for asked in (new, older[0]):
                 wait_until(lambda at=asked: doctor(at)["examined"] == 3, "all nodes")
                 seen = doctor(asked)

@@ -2,7 +2,7 @@ cmake_minimum_required(VERSION 4.4)
 project(starter LANGUAGES CXX)
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
-find_package(troupe 0.6 REQUIRED COMPONENTS server_core)
+find_package(troupe 0.7 REQUIRED COMPONENTS server_core)
 add_executable(server main.cpp)
 target_link_libraries(server PRIVATE troupe::server_core)
 
