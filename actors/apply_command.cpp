@@ -204,13 +204,16 @@ reply decide_in_session(const command& c, persistence::sessions& known, command_
     if (!codec::supports(level, codec::feature::reply_slots)) {
       sent->header.acked = 0;  // see codec::session_slots_max
     }
-    return to_reply(known.open(sent->header, c.index + offset, c.term));
+    // At lower levels no entry names its caller, so the session must accept any.
+    const auto owner =
+        codec::supports(level, codec::feature::channels) ? std::optional(c.caller) : std::nullopt;
+    return to_reply(known.open(sent->header, c.index + offset, c.term, owner));
   }
   auto header = sent->header;
   if (!codec::supports(level, codec::feature::ordered_sessions)) {
     header.ttl_ms = 0;  // see codec::session_in_order
   }
-  const auto decided = known.begin(header, c.term);
+  const auto decided = known.begin(header, c.term, c.caller);
   if (const auto* answered = std::get_if<session_answer>(&decided)) return to_reply(*answered);
   auto unwrapped = c;
   unwrapped.data = std::move(sent->command);

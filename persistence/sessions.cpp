@@ -2,6 +2,8 @@
 //   "st"                        clock(8) count(8) due(8), and with measured time: term(8) stamp(8)
 //   "ss" client(8)              ttl(8) used(8) due(8) acked(8) sequence(8)…
 //                               or with slots: … acked(8) slots(2) filled(2) long_bytes(8)
+//                               With an owner, either form follows 01 size(2) owner.
+//   "so" owner                  count(8) of its sessions; absent while 0
 //   "sa" client(8) sequence(8)  outcome(1) index(8) term(8), with outcome 6 code(2) reason(1), text
 //                               With slots, the key has the sequence modulo their number.
 //   "se" due(8) client(8)       nothing; when to look whether the session has expired
@@ -29,6 +31,8 @@ constexpr std::size_t expired_at_once = 4;
 constexpr char refused_with_code = 6;
 /// No record that lists sequences has this size.
 constexpr std::size_t record_with_slots_bytes = 5 * field_bytes + 2 * sizeof(std::uint16_t);
+/// A record without an owner starts with its time to live, whose first byte is 0.
+constexpr char owner_mark = 1;
 /// An acknowledged answer up to this size stays in its slot until the next one overwrites it.
 constexpr std::size_t short_answer_bytes_max = 256;
 
@@ -42,6 +46,36 @@ std::string key_of(std::string_view kind, std::uint64_t first, std::uint64_t sec
   auto key = key_of(kind, first);
   append_big_endian(key, second);
   return key;
+}
+
+std::string count_key_of(std::string_view owner) {
+  return std::string("so").append(owner);
+}
+
+std::uint64_t count_of(const state_batch& records, std::string_view owner) {
+  const auto stored = records.get(count_key_of(owner));
+  return stored && stored->size() == field_bytes ? read_big_endian<std::uint64_t>(*stored) : 0;
+}
+
+void put_count(state_batch& records, std::string_view owner, std::uint64_t count) {
+  if (count == 0) {
+    records.erase(count_key_of(owner));
+    return;
+  }
+  std::string stored;
+  append_big_endian(stored, count);
+  records.put(count_key_of(owner), stored);
+}
+
+/// Removes the owner from the front of a session's record, if it has one.
+std::optional<std::string> take_owner(std::string& record) {
+  constexpr std::size_t start = 1 + sizeof(std::uint16_t);
+  if (record.size() < start || record[0] != owner_mark) {
+    return std::nullopt;
+  }
+  auto owner = record.substr(start, read_big_endian<std::uint16_t>(record, 1));
+  record.erase(0, start + owner.size());
+  return owner;
 }
 
 std::string encode_answer(const session_answer& a) {
@@ -151,7 +185,8 @@ sessions::record* sessions::find(std::uint64_t client) {
   if (const auto known = used_.find(client); known != used_.end()) {
     return &known->second;
   }
-  const auto stored = records_.get(key_of("ss", client));
+  auto stored = records_.get(key_of("ss", client));
+  auto owner = stored ? take_owner(*stored) : std::nullopt;
   if (!stored || stored->size() < 4 * field_bytes) {
     return nullptr;
   }
@@ -163,6 +198,7 @@ sessions::record* sessions::find(std::uint64_t client) {
     return read_big_endian<std::uint64_t>(*stored, i * field_bytes);
   };
   record r{number(0), number(1), number(2), number(3), {}};
+  r.owner = std::move(owner);
   if (has_slots) {
     r.slots = read_big_endian<std::uint16_t>(*stored, 4 * field_bytes);
     r.filled = read_big_endian<std::uint16_t>(*stored, 4 * field_bytes + sizeof(std::uint16_t));
@@ -177,6 +213,11 @@ sessions::record* sessions::find(std::uint64_t client) {
 
 void sessions::store(std::uint64_t client, const record& r) {
   std::string stored;
+  if (r.owner) {
+    stored.push_back(owner_mark);
+    append_big_endian(stored, static_cast<std::uint16_t>(r.owner->size()));
+    stored += *r.owner;
+  }
   for (const auto n : {r.ttl_ms, r.used_ms, r.due_ms, r.acked}) {
     append_big_endian(stored, n);
   }
@@ -251,6 +292,9 @@ void sessions::forget_session(std::uint64_t client, const record& r, table& t) {
   }
   records_.erase(key_of("se", r.due_ms, client));
   records_.erase(key_of("ss", client));
+  if (r.owner) {
+    put_count(records_, *r.owner, std::max<std::uint64_t>(count_of(records_, *r.owner), 1) - 1);
+  }
   used_.erase(client);
   --t.count;
 }
@@ -297,19 +341,25 @@ void sessions::expire(table& t) {
 // ---- commands ----------------------------------------------------------------------------------
 
 session_answer sessions::open(const codec::session_header& h, raft::log_index index,
-                              raft::term term) {
+                              raft::term term, std::optional<std::string_view> owner) {
   auto t = read_table();
   t.clock = advanced(t.clock, rule_, term, h.stamp_ms);
   expire(t);
-  if (t.count >= limits_.sessions_max) {
+  const auto owned = owner ? count_of(records_, *owner) : 0;
+  const auto reserve = owner && owned < limits_.owner_share ? limits_.sessions_reserve : 0;
+  if (t.count >= limits_.sessions_max + reserve) {
     put(t);
-    return limited("sessions of the group:", t.count, limits_.sessions_max);
+    return limited("sessions of the group:", t.count, limits_.sessions_max + reserve);
   }
   record fresh;
   fresh.ttl_ms = std::clamp(h.ttl_ms, limits_.ttl_ms_min, limits_.ttl_ms_max);
   fresh.used_ms = t.clock.now_ms;
   fresh.due_ms = fresh.expires_ms();
   fresh.acked = 1;
+  if (owner) {
+    fresh.owner.emplace(*owner);
+    put_count(records_, *owner, owned + 1);
+  }
   std::string granted;
   if (h.acked == codec::session_slots_max) {
     fresh.slots = 1;
@@ -323,21 +373,26 @@ session_answer sessions::open(const codec::session_header& h, raft::log_index in
   return {session_answer::outcome::applied, std::move(granted), index, term};
 }
 
-session_decision sessions::begin(const codec::session_header& h, raft::term term) {
+session_decision sessions::begin(const codec::session_header& h, raft::term term,
+                                 std::string_view caller) {
   const auto before = read_table();
   auto t = before;
   t.clock = advanced(t.clock, rule_, term, h.stamp_ms);
-  auto decided = decide(h, t);
+  auto decided = decide(h, caller, t);
   if (t != before) {
     put(t);
   }
   return decided;
 }
 
-session_decision sessions::decide(const codec::session_header& h, table& t) {
+session_decision sessions::decide(const codec::session_header& h, std::string_view caller,
+                                  table& t) {
   using outcome = session_answer::outcome;
   // This session first: using it in time keeps it, however many others expire.
   auto* r = find(h.client);
+  if (r != nullptr && r->owner && *r->owner != caller) {
+    r = nullptr;
+  }
   if (r != nullptr && r->expires_ms() < t.clock.now_ms) {
     forget_session(h.client, *r, t);
     r = nullptr;

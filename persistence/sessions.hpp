@@ -7,6 +7,9 @@
 // for order is rejected for now if its predecessor is neither stored nor acknowledged; everything
 // else is applied, once, and its answer stored until the client acknowledges it.
 //
+// A session may have an owner, the caller that opened it. It is unknown to every other caller, also
+// if one of the two has the empty name.
+//
 // A session has one of two forms, from its registration to its end. It either lists the sequences
 // of its answers, each of which is a new row, or keeps them in a ring of rows, its slots. Those are
 // overwritten in memory, so few of them reach the disk. A session with slots is always in order,
@@ -58,6 +61,10 @@ struct session_limits {
   std::uint64_t ttl_ms_min = 10'000;        ///< what is asked for is brought into these bounds
   std::uint64_t ttl_ms_max = 86'400'000;
   std::uint64_t slot_bytes_max = codec::session_slot_bytes_max;
+  /// So that one owner cannot lock the others out, this many more sessions may be opened by those
+  /// that have fewer than `owner_share`.
+  std::uint64_t sessions_reserve = 4'096;
+  std::uint64_t owner_share = 256;
 };
 
 struct apply_command {};
@@ -71,11 +78,14 @@ class sessions {
       : records_(records), limits_(limits), rule_(rule) {}
 
   /// Handles a registration: opens a session whose id is `index`, and returns that as the index.
-  session_answer open(const codec::session_header& h, raft::log_index index, raft::term term);
+  /// Without an `owner`, any caller may use it.
+  session_answer open(const codec::session_header& h, raft::log_index index, raft::term term,
+                      std::optional<std::string_view> owner = std::nullopt);
   /// Whether the command is to be applied, which stands in an entry of `term`; brings the session's
   /// time and acknowledgements up to date. Forgets sessions that were not used for their time to
   /// live, a few at each call.
-  session_decision begin(const codec::session_header& h, raft::term term);
+  session_decision begin(const codec::session_header& h, raft::term term,
+                         std::string_view caller = {});
   /// It was applied, or refused by the processor, with this answer. Always follows a begin() that
   /// says so, on the same object.
   void remember(const codec::session_header& h, session_answer answer);
@@ -100,6 +110,7 @@ class sessions {
     std::uint64_t slots = 0;               ///< 0, or a power of two
     std::uint64_t filled = 0;              ///< so many sequences from `acked` on have their slot
     std::uint64_t long_bytes = 0;          ///< of the long answers among those
+    std::optional<std::string> owner{};
 
     [[nodiscard]] std::uint64_t expires_ms() const;
     [[nodiscard]] bool has_answer(std::uint64_t sequence) const;
@@ -116,7 +127,7 @@ class sessions {
   void forget_answers(std::uint64_t client, record& r, std::uint64_t below);
   void forget_session(std::uint64_t client, const record& r, table& t);
   void expire(table& t);
-  session_decision decide(const codec::session_header& h, table& t);
+  session_decision decide(const codec::session_header& h, std::string_view caller, table& t);
 
   state_batch& records_;
   std::optional<table> table_;

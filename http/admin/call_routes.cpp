@@ -7,6 +7,7 @@
 #include "codec/session_codec.hpp"
 #include "codec/session_errors.hpp"
 #include "groups/requests/local_backend.hpp"
+#include "groups/requests/timed_backend.hpp"
 #include "http/access/client_replies.hpp"
 #include "http/admin/missing_group.hpp"
 #include "http/query_string.hpp"
@@ -80,6 +81,30 @@ completion answer_as_text(const exchange_ptr& call, decltype(text_form::show_que
       });
 }
 
+/// Proposes to one group in a user's name, so that a session which it opens belongs to that user.
+class user_backend final : public group_backend, public groups::backend_clock {
+ public:
+  user_backend(group to, std::string user) : to_(std::move(to)), user_(std::move(user)) {}
+
+  void propose(const std::string& /*group*/, shared_bytes command, const propose_options& options,
+               completion done) override {
+    auto named = options;
+    named.caller = &user_;
+    to_.propose(std::move(command), named, std::move(done));
+  }
+  void query(const std::string& /*group*/, shared_bytes request, const query_options& options,
+             completion done) override {
+    to_.query(std::move(request), options, std::move(done));
+  }
+  void run_after(std::chrono::milliseconds pause, std::function<void()> task) const override {
+    groups::call_after(*to_.backend(), pause, std::move(task));
+  }
+
+ private:
+  group to_;
+  std::string user_;
+};
+
 /// The ID is text, because JavaScript would round such a number.
 void open_command_session(const exchange_ptr& call, const group& to, const text_form& /*form*/,
                           const guard& /*door*/) {
@@ -87,7 +112,8 @@ void open_command_session(const exchange_ptr& call, const group& to, const text_
   const auto query = read_query(call->request(), options.timeout);
   if (!query) return call->respond(query.error());
   options.timeout = query->timeout;
-  troupe::session::open(to, options, [call](const troupe::session::opened& opened) {
+  const group as_user(to.name(), std::make_shared<user_backend>(to, call->user()));
+  troupe::session::open(as_user, options, [call](const troupe::session::opened& opened) {
     call->respond(opened ? json_answer({{"session", std::to_string(opened->id())}})
                          : answer_of(opened.error()));
   });
@@ -248,7 +274,7 @@ void add_call_routes(router& routes, const view_ptr& view, const guard& door,
   /// POST /admin/v1/groups/{group}/sessions
   /// Opens a session for one command, and returns its ID as `session`. The session counts against
   /// the group's [limit](docs/reference/limits.md#groups) until it expires, after an hour without
-  /// use.
+  /// use. Only the same account can use it; any other gets `session_expired`.
   routes.add("POST", "/admin/v1/groups/{group}/sessions", with_form(open_command_session));
   /// POST /admin/v1/groups/{group}/command
   /// Sends the text in the body as a command, and takes `timeout_ms`. Returns the processor's

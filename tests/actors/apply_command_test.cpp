@@ -15,6 +15,7 @@
 #include "actors/applying/monitored_state.hpp"
 #include "codec/session_codec.hpp"
 #include "codec/session_errors.hpp"
+#include "codec/time_stamp.hpp"
 #include "persistence/memory_state.hpp"
 
 namespace apply_command_test {
@@ -49,6 +50,15 @@ struct replica {
         {{raft::log_index{++last}, raft::term{1}, data}, raft::entry_type::session, level}, *write,
         [](const command&, persistence::state_batch&) { return reply::ok(); });
     return r.success ? "applied" : std::string(name_of(r.code)) + ": " + r.error;
+  }
+  /// The processor replies with the entry's index.
+  reply apply_as(std::string_view caller, const codec::session_header& header) {
+    const auto data = codec::encode_stamped({codec::stamped_kind::session_command, 0,
+                                             raft::bytes(codec::encode_session(header, "")),
+                                             caller});
+    return actors::apply_command(
+        {{raft::log_index{++last}, raft::term{1}, data}, raft::entry_type::timed, level}, *write,
+        [](const command& c, persistence::state_batch&) { return reply::ok(to_string(c.index)); });
   }
   status_code commit() {
     return write->commit({raft::log_index{last}, raft::term{1}, std::nullopt}).code();
@@ -190,9 +200,51 @@ TEST_CASE("a session gets slots only from level 8, and keeps its form when the l
   REQUIRE(r.apply_in_session(h) == "applied");
   const auto one = "\0\0\0\0\0\0\0\1"s;
   const auto two = "\0\0\0\0\0\0\0\2"s;
-  CHECK(r.write->own().get("ss" + one).value().substr(32) ==
+  const std::size_t owner_bytes = level == codec::group_level::level_8 ? 3 : 0;
+  CHECK(r.write->own().get("ss" + one).value().substr(owner_bytes + 32) ==
         (has_slots ? "\0\2\0\2\0\0\0\0\0\0\0\0"s : one + two));
   CHECK(r.write->own().get("sa" + one + two).has_value() == !has_slots);
+}
+
+TEST_CASE("a session is unknown to every caller but its owner, and they change nothing in it") {
+  using namespace std::string_literals;
+  const auto owner = GENERATE(as<std::string>(), "ann", "");
+  const auto other = GENERATE_COPY(as<std::string>(), "bob", owner.empty() ? "ann" : "");
+  const auto asked = GENERATE(as<std::uint64_t>(), 0, codec::session_slots_max);
+  replica r;
+  REQUIRE(r.apply_as(owner, {.acked = asked}).success);
+  REQUIRE(r.apply_as(owner, {.client = 1, .sequence = 1, .acked = 1}).data == "2"s);
+  const auto key = "ss\0\0\0\0\0\0\0\1"s;
+  const auto before = r.write->own().get(key);
+  for (const auto n : {1U, 2U}) {
+    const auto got = r.apply_as(other, {.client = 1, .sequence = n, .acked = n, .stamp_ms = 5});
+    CHECK(got.code == error_code::session_expired);
+    CHECK(got.reason == error_reason::unknown_session);
+    CHECK(got.error == codec::unknown_session_message(1));
+  }
+  CHECK(r.write->own().get(key) == before);
+  CHECK(r.apply_as(owner, {.client = 1, .sequence = 1, .acked = 1}).data == "2"s);
+  CHECK(r.apply_as(owner, {.client = 1, .sequence = 2, .acked = 2}).data == "6"s);
+}
+
+TEST_CASE("a session from below level 8 has no owner, also when the level rises") {
+  replica r;
+  r.level = codec::group_level::level_7;
+  REQUIRE(r.apply_in_session({}) == "applied");
+  r.level = codec::group_level::level_8;
+  CHECK(r.apply_as("ann", {.client = 1, .sequence = 1, .acked = 1}).success);
+  CHECK(r.apply_in_session({.client = 1, .sequence = 2, .acked = 2}) == "applied");
+}
+
+TEST_CASE("the records of a session with an owner (on disk: do not change)") {
+  using namespace std::string_literals;
+  replica r;
+  REQUIRE(r.apply_as("ann", {.ttl_ms = 0x4000}).success);
+  const auto zero = "\0\0\0\0\0\0\0\0"s;
+  const auto one = "\0\0\0\0\0\0\0\1"s;
+  const auto ttl = "\0\0\0\0\0\0\x40\0"s;
+  CHECK(r.write->own().get("ss" + one) == "\1\0\3ann"s + ttl + zero + ttl + one);
+  CHECK(r.write->own().get("soann") == one);
 }
 
 TEST_CASE("a batch writes a session's record only when it is committed") {

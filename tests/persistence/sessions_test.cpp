@@ -169,6 +169,27 @@ TEST_CASE("sessions: at most 16,384 sessions, until some of them expire") {
   CHECK(g.open(ttl + 1) == 0);
 }
 
+TEST_CASE("sessions: an owner that fills the table leaves a reserve to those that have few") {
+  bare_group g;
+  g.limits.sessions_max = 3;
+  g.limits.sessions_reserve = 3;
+  g.limits.owner_share = 2;
+  const auto opens = [&](std::string_view owner, std::uint64_t now = 0) {
+    sessions known(g.records, g.limits);
+    const auto a = known.open(opening(now), log_index{++g.index}, g.leads, owner);
+    known.flush();
+    return a.how == outcome::applied;
+  };
+  for (const bool expected : {true, true, true, false}) CHECK(opens("ann") == expected);
+  for (const bool expected : {true, true, false}) CHECK(opens("bob") == expected);
+  for (const bool expected : {true, false}) CHECK(opens("") == expected);
+  CHECK(g.stored("so") == 3);
+  for (int i = 0; i < 2; ++i) CHECK(opens("ann", ttl + 1));
+  CHECK(g.stored("ss") == 2);
+  CHECK(g.stored("so") == 1);
+  CHECK(g.records.get("soann") == std::string(7, '\0') + '\2');
+}
+
 TEST_CASE("sessions: an answer that is too long is not kept, and says so") {
   bare_group g;
   const auto client = g.open(0);
