@@ -5,6 +5,7 @@
 #include <mutex>
 #include <optional>
 #include <thread>
+#include <utility>
 
 #include "actors/deadline.hpp"
 #include "actors/io_scheduler.hpp"
@@ -160,27 +161,38 @@ class remote_backend : public groups::timed_backend,
 class last_refusal {
  public:
   using admission = std::shared_ptr<const bool>;
+  using rejection = std::shared_ptr<const std::string>;
 
-  void set(error why) {
+  void set(std::string why) {
     const std::lock_guard lock(guard_);
-    // After repeated wrong passwords, a node responds with `overloaded` without checking them.
-    if (why.code == error_code::refused || why_.code != error_code::refused) why_ = std::move(why);
+    why_ = std::move(why);
   }
   /// A node has accepted the client. Hold the result for as long as that connection is open.
   [[nodiscard]] admission admit() {
     const std::lock_guard lock(guard_);
-    why_ = error{};
+    why_.clear();
     return admitted_;
   }
-  /// The code is `refused` only if no node serves the client.
+  /// A node has rejected the credentials. Hold the result for as long as it keeps doing so.
+  [[nodiscard]] rejection reject(const std::string& why) {
+    auto held = std::make_shared<const std::string>(why);
+    const std::lock_guard lock(guard_);
+    why_ = why;
+    rejected_ = held;
+    return held;
+  }
+  /// The code is `refused` only if a node still rejects the client, and none serves it.
   [[nodiscard]] error get() const {
     const std::lock_guard lock(guard_);
-    return admitted_.use_count() == 1 ? why_ : error{error_code::no_leader, why_.message, {}};
+    const auto rejected = rejected_.lock();
+    if (rejected && admitted_.use_count() == 1) return {error_code::refused, *rejected, {}};
+    return {error_code::no_leader, why_, {}};
   }
 
  private:
   mutable std::mutex guard_;
-  error why_;
+  std::string why_;
+  std::weak_ptr<const std::string> rejected_;
   const admission admitted_ = std::make_shared<const bool>(true);
 };
 
@@ -227,6 +239,13 @@ class client::internals {
   std::shared_ptr<remote_backend> backend;
 
  private:
+  /// Of one link, whose callbacks run in order.
+  struct last_handshake {
+    last_refusal::admission admission;
+    last_refusal::rejection rejection;
+    bool is_rejection_new = false;  ///< its attempt has not ended yet
+  };
+
   actors::peer_link_actor make_link(std::size_t node, const std::string& address) {
     const auto at = groups::split_address(address);
     actors::peer_link_options l;
@@ -235,19 +254,25 @@ class client::internals {
     l.port = at ? at->port : "0";
     l.hello.cluster = options_.cluster;
     l.credentials = {options_.user, options_.password};
-    l.refused = [refusals = refusals_, address](const codec::hello_reply& why) {
-      refusals->set(error{why.code, address + " rejects this client: " + why.message, {}});
+    const auto last = std::make_shared<last_handshake>();
+    l.refused = [refusals = refusals_, address, last](const codec::hello_reply& why) {
+      const auto text = address + " rejects this client: " + why.message;
+      if (why.code != error_code::refused) return refusals->set(text);
+      last->rejection = refusals->reject(text);
+      last->is_rejection_new = true;
     };
-    const auto held = std::make_shared<last_refusal::admission>();
-    l.accept = [refusals = refusals_, held](const codec::hello_reply&) {
-      *held = refusals->admit();
+    l.accept = [refusals = refusals_, last](const codec::hello_reply&) {
+      last->admission = refusals->admit();
+      last->rejection.reset();
       return true;
     };
-    l.closed = [held] { held->reset(); };
-    l.tls = options_.tls;
-    l.tls_failed = [refusals = refusals_](const std::string& why) {
-      refusals->set(error{error_code::unreachable, why, {}});
+    // A node that has stopped since, or cannot check credentials now, no longer rejects them.
+    l.attempt_ended = [last] {
+      last->admission.reset();
+      if (!std::exchange(last->is_rejection_new, false)) last->rejection.reset();
     };
+    l.tls = options_.tls;
+    l.tls_failed = [refusals = refusals_](const std::string& why) { refusals->set(why); };
     l.io = &io_;
     // A node that is cut off must not hold requests much longer than its groups do without it.
     l.ping_interval = std::chrono::milliseconds{250};

@@ -38,4 +38,26 @@ TEST_CASE("an authenticated client is served, and a rejected one receives the re
   CHECK(why.reason == error_reason::access_denied);
 }
 
+TEST_CASE("a client's errors are retriable again once the node that rejected it has stopped") {
+  cluster c(1, {"counter"}, [](node_options& o) {
+    o.check_client = [](const auto&, const auto&, const auto& done) {
+      done(error{error_code::refused, "user not found!", {}});
+    };
+  });
+  const auto [id, address] = *c.members().begin();
+  client_options o;
+  o.endpoints.push_back(address);
+  const auto connected = client::connect(o);
+  REQUIRE(connected);
+  const auto fails_with = [&connected](error_code code) {
+    propose_options p;
+    p.timeout = std::chrono::milliseconds(100);
+    const auto outcome = (*connected)->group("counter").propose("7", p).get();
+    return !outcome && outcome.error().code == code;
+  };
+  REQUIRE(eventually([&] { return fails_with(error_code::refused); }));
+  c.stop(id);
+  CHECK(eventually([&] { return fails_with(error_code::no_leader); }));
+}
+
 }  // namespace client_check_test
