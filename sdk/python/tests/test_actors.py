@@ -374,11 +374,11 @@ class User:
 
 
 @pytest.mark.parametrize("stored, version, kept", [("h(a)", 2, "h(a)"), ("", 1, "reset")])
-def test_validators_change_neither_a_message_nor_a_stored_value(stored, version, kept):
+def test_validators_change_neither_an_actor_s_message_nor_a_stored_value(stored, version, kept):
     app = troupe.App("a", version=2)
     app.actor(User)
     state = {"logins": [{"password": stored}], "prices": [{"cents": 110}], "level": 1}
-    add = {"name": "add", "params": app._types["User"].handlers["add"].message(
+    add = {"kind": "message", "name": "add", "params": app._types["User"].handlers["add"].message(
         (Login(password="b"), Price(200)), {})}
     assert run_turn(app, "User", state, [add], state_version=version) == [{"value": [], "state": {
         "logins": [{"password": kept}, {"password": "h(b)"}],
@@ -399,7 +399,7 @@ def test_a_validator_still_rejects_a_message_and_that_of_a_parameter_runs_once()
     valid, invalid = run_turn(app, "Till", {}, [
         {"name": "add", "params": {"logins": [{"password": text}], "cents": 1}}
         for text in ("a", "")])
-    assert (valid, invalid["code"]) == ({"value": "a 2"}, "invalid_argument")
+    assert (valid, invalid["code"]) == ({"value": "h(a) 2"}, "invalid_argument")
 
 
 Taxed = Annotated[int, pydantic.AfterValidator(lambda cents: cents * 12 // 10)]
@@ -434,10 +434,12 @@ class Member(pydantic.BaseModel):
     (Member, False, {"email": "a", "points": 60}, "email='a' points=60"),
     (list[Line], True, [{"item": " tea", "cents": 100}], "[Line(item='tea', cents=120)]"),
     (Annotated[list[Price], pydantic.AfterValidator(lambda prices: prices * 2)], True,
-     [{"cents": 210}], "[Price(cents=210, notes=[]), Price(cents=210, notes=[])]"),
-    (Basket, True, {"lines": [{"item": "tea ", "cents": 0}], "fees": [120]},
+     [{"cents": 200}], "[Price(cents=210, notes=[]), Price(cents=210, notes=[])]"),
+    (Basket, True, {"lines": [{"item": "tea ", "cents": 0}], "fees": [100]},
+     "lines=[Line(item='tea', cents=1)] fees=[120]"),
+    (Basket, False, {"lines": [{"item": "tea", "cents": 0}], "fees": [120]},
      "lines=[Line(item='tea', cents=0)] fees=[120]")])
-def test_validators_normalise_json_but_never_add_to_what_a_sender_has_made(
+def test_validators_change_a_client_s_json_once_and_never_an_actor_s_message(
         hint, is_from_client, sent, received):
     app = troupe.App("a")
 

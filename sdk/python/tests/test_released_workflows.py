@@ -523,7 +523,7 @@ def test_a_call_whose_result_cannot_be_decoded_makes_the_run_stuck():
     assert "the result of step 2" in shard.call("W", "k", "status")["value"]["error"]
 
 
-def test_an_input_a_signal_and_a_result_arrive_as_they_were_sent_also_in_replays(engine):
+def test_validators_change_an_input_a_signal_and_a_result_once_also_in_replays(engine):
     @dataclasses.dataclass
     class Price:
         cents: int
@@ -545,7 +545,7 @@ def test_an_input_a_signal_and_a_result_arrive_as_they_were_sent_also_in_replays
     shard.call("W", "k", "price", cents=200)
     shard.drain()
     assert shard.call("W", "k", "status")["value"]["result"] == [
-        {"cents": cents} for cents in (100, 200, 310)]
+        {"cents": cents} for cents in (110, 210, 310)]
 
 
 def test_an_input_that_breaks_a_constraint_of_a_child_stops_the_run(engine):

@@ -744,17 +744,19 @@ class Price(pydantic.BaseModel):
         return cents * 12 // 10
 
 
-def test_a_run_gets_its_input_and_signals_as_they_were_sent_and_says_if_it_began(troupe_simulation):
+def test_validators_change_a_run_s_json_once_and_a_start_says_if_it_began(troupe_simulation):
     app = troupe.App("a")
 
     @app.workflow(signals=[Price])
     async def order(w: troupe.Workflow, price: Price) -> list[int]:
         return [price.cents, (await w.signal(Price)).cents]
 
-    run = troupe_simulation(app, nodes=1).client.workflow(order, "o")
-    assert run.start(Price(cents=1000)) is True
-    run.signal(Price(cents=100))
-    assert (run.result(), run.start(Price(cents=1000))) == ([1200, 120], False)
+    client = troupe_simulation(app, nodes=1).client
+    client.ref("a/order", "o").call("start", price={"cents": 1000})
+    client.ref("a/order", "o").call("price", cents=100)
+    assert client.workflow(order, "o").result() == [1200, 120]
+    free = client.workflow(order, "free")
+    assert (free.start(Price(cents=0)), free.start(Price(cents=0))) == (True, False)
 
 
 @dataclasses.dataclass
@@ -785,8 +787,8 @@ def test_a_client_rejects_an_object_that_the_worker_would_change(troupe_simulati
 
     client = troupe_simulation(app, nodes=1).client
     till, run = client.ref(Till, "t"), client.workflow(order, "o")
-    kept, changed = kind(cents=2000), kind(cents=900)
-    assert till.call(Till.add, [kept]) == 1500
+    kept, changed = kind(cents=500), kind(cents=2000)
+    assert till.call(Till.add, [kept]) == 0
     for send in (lambda: till.call(Till.add, [changed]), lambda: till.send(Till.add, [changed]),
                  lambda: till.call("add", prices=[changed]), lambda: run.start(changed),
                  lambda: run.signal(changed), lambda: run.start_and_signal(changed, kept),
@@ -818,9 +820,36 @@ def test_no_run_or_handler_sends_a_run_an_object_that_would_change(troupe_simula
 
     sim = troupe_simulation(app, nodes=1)
     sim.client.ref(Till, "t").call(Till.sell)
-    (run := sim.client.workflow(order, "o")).start(Discounted(2000))
+    (run := sim.client.workflow(order, "o")).start(Discounted(500))
     sim.advance(SECOND)
     assert (run.status().phase, "would arrive changed" in run.status().error) == ("stuck", True)
+
+
+def test_a_run_sends_an_object_that_would_change_to_a_command_but_not_to_a_query(troupe_simulation):
+    app = troupe.App("a")
+
+    @app.actor
+    class Till:
+        cents: int = 0
+
+        @troupe.api
+        def add(self, c: troupe.Context, price: Price) -> None:
+            self.cents += price.cents
+
+        @troupe.query
+        def total(self, c: troupe.Context, price: Price) -> int:
+            return self.cents + price.cents
+
+    @app.workflow
+    async def order(w: troupe.Workflow) -> None:
+        await w.call(Till, "t", Till.add, Price(cents=100))
+        await w.call(Till, "t", Till.total, Price(cents=100))
+
+    sim = troupe_simulation(app, nodes=1)
+    (run := sim.client.workflow(order, "o")).start()
+    sim.advance(SECOND)
+    assert (run.status().phase, "would arrive changed" in run.status().error) == ("stuck", True)
+    assert sim.client.ref(Till, "t").call(Till.total, Price(cents=0)) == 120
 
 
 class Invite(pydantic.BaseModel):

@@ -122,11 +122,11 @@ class App(AppDefinition):
         A state loads without validators or `__init__`, except inside an `Exact` form. When a
         handler returns, the validators run on a copy, and their output is discarded.
 
-        The validators of a message's class take effect once: the worker keeps their output only if
-        a second run leaves it unchanged, and never for a message from an actor, timer or run. A
-        sender raises ValueError for an object that the worker would change again, as with a
-        discount that stops at 0. Validators in the hint of a parameter, or of a standard
-        dataclass's field, run only in the worker, and their output is always kept.
+        The validators of a message's class take effect once. The worker keeps their output for a
+        call, a query, and a run's input or signal, so a Python sender of those raises ValueError
+        for an object that they would change again, as by hashing a password. A command from an
+        actor, timer or run arrives as it was sent. Validators in the hint of a parameter, or of a
+        standard dataclass's field, run in the worker for every message, and their output is kept.
 
         A `default_factory` is generated if two calls differ, or if it gives about the current time.
         So is one that calls a clock, `random`, `os.urandom` or `os.getpid`, if its value has the

@@ -186,7 +186,7 @@ class WorkflowType(Generic[P, R]):
         self._runs.handlers[name].validate(message)
         for kind, route in self._signals.items():
             if route == name:
-                self._app._known.validating.struct(kind).decode(message)
+                self._app._known.receiving_signals.struct(kind).decode(message)
 
     @property
     def _start(self) -> Handler:

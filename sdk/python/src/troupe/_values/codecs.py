@@ -4,7 +4,7 @@ A hint is compiled once, so that converting a value inspects no annotations. A c
 shares nothing mutable with the original.
 
 Encoding and decoding run none of the user's validators, which could change a stored value each
-time, or lock it away. Only the decoders of `Types.validating` do, and those of an `ExactForm`.
+time, or lock it away. Only the decoders of `Types` that validate do, and those of an `ExactForm`.
 """
 
 import annotationlib
@@ -596,7 +596,7 @@ class Types:
         `is_strict`: decoding fails where it would drop a field or change a value.
         `narrows`: encoding keeps only what the hint's usual form holds, such as a base's fields.
         `reads_retired`: decoding keeps retired fields.
-        `sender`: the validators of a class may have run there already."""
+        `sender`: of the messages that it decodes; see the module `validators`."""
         self.is_registered = is_registered
         self.reads_retired = reads_retired
         self.has_retired = False
@@ -621,13 +621,13 @@ class Types:
 
     @lazy
     def receiving(self) -> "Types":
-        """Like `validating`, but a class's validators take effect once, and an exact form rejects
-        the fields that it would ignore."""
+        """Like `validating`, for a client's message. An exact form rejects the fields that it
+        would ignore."""
         return Types(validates=True, is_message=True, sender="any")
 
     @lazy
     def receiving_from_app(self) -> "Types":
-        """The same for a message that an actor or run has sent."""
+        """The same for a message that an actor or run has sent, which its class cannot change."""
         return Types(validates=True, is_message=True, sender="python")
 
     @lazy
@@ -778,15 +778,23 @@ class Types:
         parts = (hint, *constraints)
         constrained: Any = Annotated[parts]
         check = _validating(pydantic.TypeAdapter(constrained).validate_python)
-        return plain._replace(decode=lambda value: check(plain.decode(value)))
+
+        def decode(encoded: Any) -> Any:
+            value = plain.decode(encoded)
+            if self._sender:
+                validators.check_nested(value)
+            return check(value)
+
+        return plain._replace(decode=decode)
 
     def struct(self, cls: type, is_nested: bool = False) -> Codec:
         if cls in self._codecs:
             return self._codecs[cls]
         record, construct = Record(), constructor_of(cls, self._validates)
-        if self._sender:
-            construct = validators.once(construct, constructor_of(cls, False),
-                                        self._sender == "python")
+        if self._sender == "python":
+            construct = validators.as_sent(construct, constructor_of(cls, False))
+        elif self._sender:
+            construct = validators.of_json(cls, construct)
         check = _instance(cls, f"a {cls.__name__}")
         is_open = getattr(cls, "model_config", {}).get("extra") == "allow"
         is_model = issubclass(cls, pydantic.BaseModel)
@@ -798,18 +806,19 @@ class Types:
             encoded = record.encode_attributes(check(value))
             if not self._is_one_way and (type(value) is cls or not self._narrows):
                 unstored.check(value, lambda: decode(encoded))
-            if validators.is_sending.get() and validators.has_any(cls):
-                validators.check_unchanged(cls, encoded, lambda: receive(encoded))
             if is_model and not self._is_one_way:
                 if unset := encoded.keys() - value.__pydantic_fields_set__:
                     self._mark_unset(encoded, unset, record.schema)
+            if validators.is_sending.get() and validators.has_any(cls):
+                validators.check_unchanged(cls, encoded, lambda: receive(encoded))
             return encoded
 
         def receive(encoded: dict[str, Any]) -> dict[str, Any]:
             """The fields that a worker's validators would replace, encoded again."""
-            make = validators.once(constructor_of(cls, True), constructor_of(cls, False), False)
-            made = make(sent := record.decode(encoded))
-            return record.encode({name: getattr(made, name) for name, each in sent.items()
+            whole = record.with_defaults(encoded)
+            made = constructor_of(cls, True)(record.decode(whole))
+            return record.encode({name: getattr(made, name) for name, each
+                                  in record.decode(whole).items()
                                   if not is_same(getattr(made, name), each)})
 
         def decode(encoded: dict[str, Any]) -> Any:

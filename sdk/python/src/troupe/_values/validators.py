@@ -1,18 +1,19 @@
 """Makes the validators of a message's class take effect once.
 
 A Python sender has run them when it made the object, and a sender of JSON has not. Nothing in a
-client's message says which it was. But that does not matter if a further run changes nothing, as
-when a validator lowers the case. Any other output is discarded, such as a price with tax added.
+call, a query, or a run's input or signal says which it was. So the worker always keeps their
+output, and a Python sender rejects an object that they would change again. A mark in the message
+would be no better, because any caller could set it to skip them.
 
-That rule would repeat a discount that stops at 0, so a Python sender rejects such an object.
+Only an actor's items of the other kinds are known to come from the app, and arrive as they were
+sent.
 """
 
-import contextlib
 import copy
 import dataclasses
 import functools
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextvars import ContextVar
 from typing import Any, TypeVar
 
@@ -27,25 +28,47 @@ T = TypeVar("T")
 is_sending = ContextVar("troupe.is_sending", default=False)
 
 
-def once(validate: Constructor, restore: Constructor, is_from_python: bool) -> Constructor:
-    """`validate` makes an object of its fields as the class does, and `restore` as they are."""
+def as_sent(validate: Constructor, restore: Constructor) -> Constructor:
+    """For a message from the app, which validators may reject but not change. `validate` makes an
+    object of its fields as the class does, and `restore` as they are."""
     def construct(sent: dict[str, Any]) -> Any:
         made = validate(_copied(sent))
-        fields = {name: getattr(made, name, None) for name in sent}
-        if is_same(fields, sent):
-            return made
-        with contextlib.suppress(Exception):
-            if not is_from_python:
-                again = validate(_copied(fields))
-                if is_same({name: getattr(again, name, None) for name in sent}, fields):
-                    return made
-        return restore(sent)
+        return made if is_same(_attributes(made, sent), sent) else restore(sent)
 
     return construct
 
 
+def of_json(cls: type, validate: Constructor) -> Constructor:
+    """For a message that may come from any client."""
+    def construct(sent: dict[str, Any]) -> Any:
+        if hasattr(cls, "__pydantic_validator__") and has_any(cls):
+            check_nested(sent)
+        return validate(sent)
+
+    return construct
+
+
+def check_nested(value: Any) -> None:
+    """For a value that Pydantic is about to validate. It runs the model validators of the objects
+    in it again, although they have run when those were decoded."""
+    cls: type = type(value)
+    if isinstance(value, (dict, list, tuple, set, frozenset, deque)):
+        for each in value.values() if isinstance(value, dict) else value:
+            check_nested(each)
+    elif (validator := getattr(cls, "__pydantic_validator__", None)) and has_any(cls):
+        try:
+            again = validator.validate_python(_copied(value))
+        except pydantic.ValidationError:  # The caller's own validation reports it.
+            return
+        names = names_of_fields(cls)
+        if not is_same(_attributes(again, names), _attributes(value, names)):
+            raise Mismatch(f"the validators of {cls.__name__} would change it twice, because "
+                           "Pydantic runs them again inside a model or an Annotated hint; make "
+                           "the change in a field's validator, or in the code that receives it")
+
+
 def sending(encode: Callable[..., T], *args: Any) -> T:
-    """Calls `encode` so that it rejects an object that `once` would change."""
+    """Calls `encode` so that it rejects an object that the worker would change."""
     token = is_sending.set(True)
     try:
         return encode(*args)
@@ -55,7 +78,8 @@ def sending(encode: Callable[..., T], *args: Any) -> T:
 
 def check_unchanged(cls: type, encoded: dict[str, Any],
                     receive: Callable[[], dict[str, Any]]) -> None:
-    """`receive` gives the encoded fields of the object that the worker would make."""
+    """`receive` gives the encoded fields that the worker's validators would change. One that is
+    missing in `encoded` has its default, which no validator has seen yet."""
     token = is_sending.set(False)  # The objects in its fields have been checked.
     try:
         received = receive()
@@ -64,10 +88,11 @@ def check_unchanged(cls: type, encoded: dict[str, Any],
     finally:
         is_sending.reset(token)
     for name, each in received.items():
-        if each != encoded[name]:
+        if each != encoded.get(name, each):
             raise Mismatch(f"would arrive changed, because the worker runs the validators of "
-                           f"{cls.__name__} again; move the change out of the class, as in "
-                           f"Annotated[{cls.__name__}, AfterValidator(…)] on the parameter", name)
+                           f"{cls.__name__} again; make the change in the code that receives it, "
+                           f"or in the parameter's hint, as in Annotated[{cls.__name__}, "
+                           "AfterValidator(…)]", name)
 
 
 @functools.lru_cache(maxsize=1024)
@@ -81,6 +106,10 @@ def _has_function(schema: Any) -> bool:
     if isinstance(schema, dict):
         return "function" in schema or any(map(_has_function, schema.values()))
     return isinstance(schema, (list, tuple)) and any(map(_has_function, schema))
+
+
+def _attributes(value: Any, names: Iterable[str]) -> dict[str, Any]:
+    return {name: getattr(value, name, None) for name in names}
 
 
 def _copied(value: Any) -> Any:

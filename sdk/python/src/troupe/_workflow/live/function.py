@@ -1042,15 +1042,16 @@ class Function:
             self.end_stuck(f"the arguments of step {self._steps + 1} ({label(record)}) are "
                            f"invalid: {problem}")
         run = self.workflow._app._workflows.get(command.type)
-        if run and command.handler and self._is_running() and not self._is_refused():
-            if command.signal is None:
-                self._check_sending(command.handler.message, command.args, command.kwargs)
-            else:
+        if ((run or command.is_read) and command.handler and self._is_running()
+                and not self._is_refused()):
+            if run and command.signal is not None:
                 self._check_sending(run._signal, command.signal)
+            else:
+                self._check_sending(command.handler.message, command.args, command.kwargs)
         return self.start(record, command.result)
 
     def _check_sending(self, encode: Callable[..., object], *args: Any) -> None:
-        """A run cannot tell an input or signal of another run from JSON."""
+        """A worker cannot tell a run's query, or its input or signal for a run, from JSON."""
         if self.has_rules_8 and self._steps >= self._journal.recorded_steps:
             try:
                 fresh_context().run(validators.sending, encode, *args)

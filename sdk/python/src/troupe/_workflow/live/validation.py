@@ -45,7 +45,7 @@ def validate_input(workflow: WorkflowType[..., Any], journal: Journal) -> None:
 def check_message(handler: Handler, params: dict[str, Any]) -> str:
     """Why the receiver would find a step's arguments invalid; empty if it would not."""
     try:
-        fresh_context().run(handler.validate, params)
+        fresh_context().run(handler.validate, params, True)
     except Reject:  # A validator has chosen that outcome, so the receiver gives it.
         return ""
     except Exception as error:

@@ -21,6 +21,7 @@ from ..._definitions.workflows import RunStatus, WorkflowType
 from ..._errors import DefinitionError, Error, bounded, describe, locate, log
 from ..._network.connection import _error_of
 from ..._values.codecs import milliseconds, text, untyped_signature
+from ..._values.validators import sending
 from .failures import Failure, ends_test, finding
 from .faults import Fault
 from .programs import Named
@@ -128,7 +129,7 @@ class Trial(Simulation):
                 listed.sort()
             bodies: dict[tuple[str, str], list[str]] = {}
             for _ in range(_BODIES if any(map(_is_generator, given)) else 1):
-                kind, handler, body = draw()
+                kind, handler, body = sending(draw)
                 bodies.setdefault((kind, handler.name), []).append(to_json(body).decode())
             for (kind, name), each in bodies.items():
                 self._sources.append({"type": kind, "keys": listed, "name": name, "bodies": each})
