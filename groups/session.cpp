@@ -46,8 +46,9 @@ class session::internals : public std::enable_shared_from_this<internals> {
     if (window_.is_full()) {
       lock.unlock();
       const auto why = "a session has at most " + std::to_string(commands_max()) +
-                       " pending commands, and at most " + std::to_string(window::base_size) +
-                       " if they total " + std::to_string(window::grown_bytes_max) + " bytes";
+                       " pending commands, counted from the oldest, and at most " +
+                       std::to_string(window::base_size) + " if they total " +
+                       std::to_string(window::grown_bytes_max) + " bytes";
       return done(raft::unexpected(error{error_code::overloaded, why, {}}));
     }
     window_.add(command, deadline_after(now, timeout), std::move(done), expected_term);
