@@ -520,7 +520,9 @@ class app_check {
   void check_retried_steps() const {
     if (workers_.retried_ms <= step_retried_ms_max) return;
     const auto& run = workers_.retried_run;
-    remedy fix("check the service that the step calls, or deploy a fix");
+    remedy fix(
+        "check the service that the step calls, or deploy a fix. Other runs may be failing too, "
+        "and the console's list of runs marks each");
     if (can_be_named(run)) {
       // `cancel` ends no retries under the rule `interrupt`, or of a shielded step or an undo step.
       fix.ctl(". To see the run: ", actor_command("show", name_, run, "workflow"))
@@ -528,9 +530,10 @@ class app_check {
           .ctl("; to end it without undoing its steps (a finished run needs delete): ",
                actor_command("terminate", name_, run, "workflow"), true);
     }
+    // A leader counts from the first failed attempt that it has seen itself.
     note_actor(kind_named("effect_failing"), run,
-               "run " + run + " has retried a step for " + seconds_text(workers_.retried_ms) +
-                   ": " + workers_.retry_error,
+               "run " + run + " has retried a step for at least " +
+                   seconds_text(workers_.retried_ms) + ": " + workers_.retry_error,
                fix);
   }
 

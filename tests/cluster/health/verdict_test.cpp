@@ -496,8 +496,9 @@ TEST_CASE("the leaders' reports on an app's workers are combined") {
                       {.retried_ms = 2'000'000, .retried_run = "t/b", .retry_error = "down"});
   retried.nodes[1].apps["shop"].shards["shop:0"] = {.retried_ms = 2'000'000,
                                                     .retried_actor = "t/b"};
+  CHECK_THAT(only_finding(retried), Contains("t/b has retried a step for at least 2000 s: down"));
   CHECK_THAT(only_finding(retried), Contains("effect_failing") &&
-                                        Contains("run t/b has retried a step for 2000 s: down") &&
+                                        Contains("Other runs may be failing too") &&
                                         Contains("troupectl workflow show shop t b"));
   CHECK_THAT(only_finding(retried), Contains("troupectl workflow retry-now shop t b") &&
                                         Contains("troupectl workflow terminate shop t b") &&
