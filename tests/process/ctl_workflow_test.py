@@ -163,6 +163,8 @@ class WorkflowCommandsTest(unittest.TestCase):
             self.cluster.ctl_json("workflow", "count", APP, "--prefix", "m")["counts"],
             [{"type": "shipment", "version": 1, "phase": phase, "count": count}
              for phase, count in [("failed", 10), ("running", 20)]])
+        self.assertIn("runs asked to resume: 20",
+                      self.workflow("resume", "--prefix", "m", "--phase", "running"))
         self.assertIn("runs cancelled: 20",
                       self.workflow("cancel", "--prefix", "m", "--phase", "running"))
         self.assertIn("runs deleted: 30", self.workflow("delete", "--prefix", "m"))

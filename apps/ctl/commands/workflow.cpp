@@ -360,7 +360,9 @@ struct bulk_outcome {
     const std::map<std::string, std::string> done{
         {"cancel", "cancelled"}, {"resume", "resumed"},           {"terminate", "terminated"},
         {"retry", "retried"},    {"retry-now", "asked to retry"}, {"delete", "deleted"}};
-    auto out = "runs " + done.at(command) + ": " + std::to_string(count);
+    // A run that is not stuck accepts `resume` too.
+    const std::string accepted = command == "resume" ? "asked to resume" : done.at(command);
+    auto out = "runs " + accepted + ": " + std::to_string(count);
     for (const auto& one : failures) {
       out += "\nnot " + done.at(command) + ": " + cell(one.at("count")) + ", such as " +
              printable(cell(one.at("type")) + '/' + cell(one.at("key")) + ": " +
@@ -420,7 +422,7 @@ void add_run_selection(CLI::App& to, run_arguments& given) {
   auto* all = to.add_flag("--all", given.is_all, "every run")->excludes(key);
   all->disable_flag_override();
   for (auto* option : add_run_filter(to, given)) option->excludes(key)->excludes(all);
-  to.add_option("--limit", given.limit, "stop after changing this many runs")
+  to.add_option("--limit", given.limit, "stop after this many runs accept the command")
       ->check(CLI::PositiveNumber)
       ->excludes(key);
   to.parse_complete_callback([&given] {
