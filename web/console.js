@@ -227,7 +227,8 @@ async function refresh(page) {
   try {
     const kindsBefore = knownKinds.size;
     const data = await page.load();
-    if (knownKinds.size > kindsBefore) showFindings();
+    // A page may select its findings by what it has loaded.
+    if (!page.loaded || knownKinds.size > kindsBefore) showFindings();
     if (isOver()) return;
     noteResponse(true);
     page.loaded = { data, timeMs: Date.now() };

@@ -59,6 +59,26 @@ class SubmitTest(SubmittingCase):
         browser.click(SUBMIT)
         browser.wait_text(".outcome", label("runs.changed", count=3))
 
+    def test_a_bulk_retry_counts_only_failed_runs(self) -> None:
+        self.begin_runs("unfailed", "a", "b")
+        self.browser.run("[...document.querySelectorAll('.bulk button')]"
+                         ".find(e => e.innerText === arguments[0]).click()", label("run.retry"))
+        self.browser.wait_text("dialog", label("runs.matching", count=0))
+        self.browser.click(SUBMIT)
+        self.browser.wait_text(".outcome", label("runs.changed", count=0))
+
+    def test_a_bulk_resume_does_not_call_runs_changed_that_were_not_stuck(self) -> None:
+        self.begin_runs("unstuck", "a", "b")
+        self.click_in_page(".bulk button", label("actor.resume"))
+        self.browser.wait_text("dialog", label("runs.matching", count=2))
+        self.browser.click(SUBMIT)
+        self.browser.wait_text(".outcome", label("runs.accepted", count=2))
+
+    def test_the_workflows_page_shows_that_an_app_has_no_worker(self) -> None:
+        self.begin_runs("unserved", "a")
+        self.visit("workflows")
+        self.browser.wait_text(".findings", "app unserved: work waits, and no worker")
+
     def test_a_lost_query_does_not_say_that_a_change_may_have_been_applied(self) -> None:
         self.begin_runs("asked", "a")
         self.visit("actor/asked/order/a")

@@ -127,6 +127,8 @@ async function askForAll(app, type, how, filter, report) {
   const progress = h("span", { role: "status" });
   const selection = Object.keys(filter).length > 0 ? filter : { all: "true" };
   const wanted = dialogOf(how);
+  // A run accepts these two even if it has nothing to continue, and its reply is the same.
+  const countText = how === "resume" || how === "retry-now" ? "runs.accepted" : "runs.changed";
   /** @type {Map<string, {count: number, key: string}>} by reason */
   const failures = new Map();
   let count = 0;
@@ -161,7 +163,7 @@ async function askForAll(app, type, how, filter, report) {
       }
       from = page.next;
       stop.hidden = !from;
-      progress.textContent = t("runs.changed", { count: number(count) });
+      progress.textContent = t(countText, { count: number(count) });
       report([
         notice([
           progress.textContent,
@@ -198,9 +200,11 @@ async function askForAll(app, type, how, filter, report) {
  * @param {boolean} offersRetryNow it is last, so that no button moves when a pause begins or ends
  */
 export function bulkRunButtons(app, type, filterOf, report, phase, offersRetryNow) {
+  /** @param {RunOperation} how only a failed run can be retried, so no other is counted for that */
+  const filterFor = (how) => (how === "retry" ? { phase: "failed", ...filterOf() } : filterOf());
   /** @param {RunOperation} how */
   const buttonFor = (how) =>
-    button(t(OPERATIONS[how][0]), () => askForAll(app, type, how, filterOf(), report));
+    button(t(OPERATIONS[how][0]), () => askForAll(app, type, how, filterFor(how), report));
   return h(
     "div",
     { class: "bar bulk" },

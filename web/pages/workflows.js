@@ -72,6 +72,8 @@ const appSection = ({ app, types, stuck = [], problem }) => [
 export function workflowsPage() {
   /** @type {Map<string, string[]>} by app and version */
   const known = new Map();
+  /** @type {Set<string?>} the apps on the page */
+  let listed = new Set();
 
   /** @param {any} app only its name, unless the user is an administrator */
   const describe = async (app) => {
@@ -99,13 +101,16 @@ export function workflowsPage() {
       ? await listApps()
       : (await apps.names()).filter((name) => session.mayUse(name)).map((name) => ({ name }));
     const found = await Promise.all(all.map(describe));
-    return found.filter(({ app, types, problem }) => problem || app.resharding || types.length > 0);
+    const shown = found.filter((one) => one.problem || one.app.resharding || one.types.length > 0);
+    listed = new Set(shown.map(({ app }) => app.name));
+    return shown;
   };
 
   return {
     title: t("workflows"),
     frame: () => [h("h1", {}, t("workflows"))],
-    concerns: ({ kind }) => kind.startsWith("workflow_") || kind === "effect_failing",
+    concerns: ({ kind, app }) =>
+      kind.startsWith("workflow_") || kind === "effect_failing" || listed.has(app),
     load,
     show: (found) =>
       found.length > 0 ? found.map(appSection) : h("p", { class: "dim" }, t("workflows.none")),

@@ -425,6 +425,7 @@ export const chinese = {
   "runs.stop": "停止",
   "runs.remain": "其余运行尚未处理。",
   "runs.changed": "已更改的运行：{count}。",
+  "runs.accepted": "已接受命令的运行：{count}。其中包括无需恢复或重试的运行。",
   "runs.unchanged": "未更改：{count}，例如 {key}：{reason}",
   "runs.interrupted": "有分片不可用，已提前停止。",
   "run.operationTitle": "{operation} {key}？",

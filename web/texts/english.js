@@ -424,6 +424,7 @@ export const english = {
   "runs.stop": "Stop",
   "runs.remain": "Further runs have not been reached.",
   "runs.changed": "Runs changed: {count}.",
+  "runs.accepted": "Runs that accepted the command: {count}. This includes any that had nothing to resume or retry.",
   "runs.unchanged": "Not changed: {count}, such as {key}: {reason}",
   "runs.interrupted": "Stopped early, because a shard is unavailable.",
   "run.operationTitle": "{operation}: {key}?",
