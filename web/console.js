@@ -31,7 +31,7 @@ import { servicesPage } from "./pages/services.js";
 import { startPage } from "./pages/start.js";
 import { workflowsPage } from "./pages/workflows.js";
 import { pathOf } from "./root.js";
-import { session } from "./session.js";
+import { session, signOutNote } from "./session.js";
 
 /**
  * @typedef {import("./page.js").Page & {asked: number, shown: string, timer: number, region:
@@ -288,7 +288,7 @@ function open() {
   showNavigation();
   main.replaceChildren(...nodesOf(page.frame(page.region)));
   if (!page.region.isConnected) main.append(page.region);
-  main.querySelector(".titled, h1")?.after(lostNode, summary, findings);
+  main.querySelector(".titled, h1")?.after(lostNode, signOutNote, summary, findings);
   main.append(secondaryFindings);
   // The notice has the time and the links of one page.
   lostNode.replaceChildren();

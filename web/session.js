@@ -3,7 +3,7 @@ import { accounts, cluster, onUnknownUser, Rejection } from "./api.js";
 import { ask, discardDialogs, field } from "./dialog.js";
 import { dropAllDrafts, hasDrafts } from "./drafts.js";
 import { t } from "./language.js";
-import { h } from "./page.js";
+import { h, notice } from "./page.js";
 import { ACTORS, permits, permitsActors } from "./rights.js";
 
 /** @typedef {import("./api.js").Who} Who */
@@ -25,6 +25,9 @@ let declined = false;
 let loadedFor = null;
 /** Carries the token of a sign-in that has ended to the tabs that share it. */
 const tabs = new BroadcastChannel("troupe.signOut");
+
+/** Says that the cluster has not confirmed a sign-out. It outlasts the page. */
+export const signOutNote = h("div", { "aria-live": "polite" });
 
 export const session = {
   get who() {
@@ -83,12 +86,16 @@ export const session = {
     const ended = accounts.signOut();
     tabs.postMessage(accounts.token());
     leave();
+    const note = notice(t("signOut.pending"));
+    signOutNote.replaceChildren(note);
     try {
       await ended;
     } catch (failure) {
-      if (failure instanceof Rejection && failure.unknownUser) return;
-      throw new Error(t("signOut.unconfirmed"), { cause: failure });
+      if (!(failure instanceof Rejection && failure.unknownUser)) {
+        note.replaceWith(notice(t("signOut.unconfirmed"), true));
+      }
     }
+    note.remove();
   },
   changePassword: askForNewPassword,
   /** @param {() => void} watcher called when the user or their permissions change */
@@ -102,6 +109,7 @@ function setUser(next) {
   loadedFor = next?.user ?? loadedFor;
   declined = next === null;
   if (next === null) discardDialogs();
+  else signOutNote.replaceChildren();
   if (!isSame) for (const watcher of watchers) watcher();
 }
 

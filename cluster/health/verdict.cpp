@@ -177,8 +177,10 @@ void check_coverage(const survey& seen, const cluster_picture& cluster, findings
     if (node.has_reported || node.state == node_state::down || cluster.is_outsider(id)) continue;
     const auto* missing = lookup(seen.missing, id);
     remedy fix;
-    fix.ctl("it is running; add its HTTP address to TROUPE_ENDPOINTS, and ask it directly: ",
-            {"doctor"});
+    fix.ctl(
+        "it is running, and may have just started. If this lasts, open that node's own console, or "
+        "give troupectl its HTTP address and run: ",
+        {"doctor"});
     if (node.state == node_state::unknown && may_be_given_up(cluster, id)) {
       fix = remedy("no group has it as a member; " + advice_on_given_up());
     } else if (node.state == node_state::unknown) {

@@ -198,6 +198,7 @@ class MapTest(KindCase):
         self.assert_fits_a_phone("nodes-down")
         self.go("start")
         browser.wait_text("main", label("start.whole"))
+        browser.wait_text("main", label("groups.lostLearners", count=FIXED_GROUPS))
         browser.wait_text(".changes", label("change.repaired", count=held, kind="tenant"))
         self.assertIn(label("change.disconnect", node=lost.id),
                       browser.text(".changes li:first-child"))

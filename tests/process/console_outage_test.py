@@ -188,6 +188,8 @@ class FiveNodesTest(OutageCase):
         self.go("kind/tenant?only=leaderless")
         rows = wait_until(lambda: self.rows("groups"), "the groups without a leader")
         self.assertEqual({row[3] for row in rows}, {"–"})
+        browser.wait_text("main aside", label("top.partial", title=label("kind.largest"),
+                                              count="#").split("#")[0])
         self.go("groups")
         browser.wait_text("main table", label("member.candidate"))
         self.assertNotIn("pre_candidate", browser.text("main"))

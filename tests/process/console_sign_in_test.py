@@ -16,6 +16,15 @@ SUBMIT = "dialog:last-of-type button[type=submit]"
 # What a user could read in this tab, also with the browser's tools.
 EVERYTHING = """return document.body.innerText + JSON.stringify(sessionStorage) +
   [...document.querySelectorAll("textarea")].map(field => field.value)"""
+# The sign-out gets no response, as without a majority, until the test fails it.
+HOLD_SIGN_OUT = """
+const fetchFromNode = window.fetch;
+const held = new Promise((_, reject) => {
+  window.failSignOut = () => reject(new TypeError("Failed to fetch"));
+});
+window.fetch = (url, options) =>
+  options?.method === "DELETE" ? held : fetchFromNode(url, options);
+"""
 
 
 class ConsoleSignInTest(ConsoleCase):
@@ -97,6 +106,18 @@ class ConsoleSignInTest(ConsoleCase):
         wait_until(lambda: not browser.call("GET", "/cookie"), "no cookie")
         self.assertEqual(client.request("GET", "/admin/v1/me", None, copy).status, 403)
         self.ask("GET", "/admin/v1/me")
+
+    def test_a_sign_out_is_shown_as_pending_until_it_fails(self) -> None:
+        browser = self.browser
+        self.sign_in("nacos", "users")
+        self.addCleanup(browser.open, "about:blank")
+        browser.run(HOLD_SIGN_OUT)
+        browser.click("header button", label("signOut"))
+        browser.wait_text("main", label("error.signedOut"))
+        browser.wait_text("main", label("signOut.pending"))
+        browser.run("window.failSignOut()")
+        browser.wait_text("main", label("signOut.unconfirmed"))
+        self.assertNotIn(label("signOut.pending"), browser.text("main"))
 
     def test_the_next_user_at_the_prompt_gets_no_editor_and_no_draft(self) -> None:
         self.add_user("next", "public:*:* rw")

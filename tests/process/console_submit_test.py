@@ -156,7 +156,7 @@ class SubmitTest(SubmittingCase):
         self.fill(value="mine")
         deadline = json.loads(self.ask("PUT", "/kv/v1/raced?ttl_ms=900000", "2"))["expires_ms"]
         self.browser.click(SUBMIT)
-        self.browser.wait_text("dialog", label("race.why"))
+        self.browser.wait_text("dialog", label("key.raced"))
         self.save()
         self.assertAlmostEqual(self.key("raced").get("expires_ms", 0), deadline, delta=10_000)
 

@@ -7,7 +7,7 @@ from actor_routes_test import request
 from backup_stream_test import put_mib
 from cluster import KV, Node
 from console_case import ConsoleCase, label
-from console_health_test import REPLACE_VERDICT
+from console_health_test import REPLACE_VERDICT, finding
 from console_kinds_test import GROUPS, OVERVIEW, KindCase
 from levels import wait_for_level
 from purses import Purses
@@ -136,7 +136,28 @@ class TenantUseTest(ConsoleCase):
             {"id": number, "state": "up", "protection": protection}
             for number, protection in enumerate(protections, 1)]})
         wait_tags(on("protection.auth", 1, 2), on("protection.tls", 1),
-                  on("protection.tlsOptional", 2))
+                  on("protection.tlsOptional", 2), on("unknown", 3))
+
+    def test_a_running_node_without_a_report_is_not_shown_as_up(self) -> None:
+        self.addCleanup(self.browser.open, "about:blank")
+        self.go("nodes")
+        self.browser.wait_text("h1", label("nodes"))
+        self.browser.run(REPLACE_VERDICT, {
+            "status": "unknown", "nodes": [{"id": 1, "state": "up"}],
+            "findings": [finding("unknown", "no report", kind="not_examined", node=1)]})
+        self.browser.wait_text("main table", label("node.unreported"))
+
+    def test_a_group_without_a_quota_shows_its_size_and_how_to_set_one(self) -> None:
+        wait_for_level(self.cluster.nodes)
+        Purses(self.cluster, "purse").create("free", 1, 100)
+        self.go("group/purse:free")
+        self.browser.wait_text("main", label("quota.none", name="purse:free"))
+        self.browser.wait_text(".estimate", "B")
+        self.limit("purse:free", size_max=1 << 20)
+        wait_until(lambda: not self.browser.text(".estimate"), "no estimate")
+        self.go("groups")
+        self.browser.wait_text("h1", label("groups"))
+        self.ask("DELETE", GROUPS + "purse:free")
 
 
 class LostHolderTest(KindCase):

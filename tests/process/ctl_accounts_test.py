@@ -90,7 +90,7 @@ class CtlAccountsTest(unittest.TestCase):
             reply = client.request("POST", "/nacos/v1/auth/users/admin?password=secret%0D")
         self.assertEqual(reply.status, 200)
         with mock.patch.dict(os.environ, TROUPE_PASSWORD="secret\r"):
-            self.run_ctl("login", "nacos", code=1)
+            self.assertIn("wrong user name or password", self.run_ctl("login", "nacos", code=1))
 
 
 if __name__ == "__main__":

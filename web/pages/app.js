@@ -197,7 +197,10 @@ export function appPage([name = ""], context) {
     const app = all.find((each) => each.name === name);
     if (!app) return { isUnknown: true };
     if ("tenant_count" in app) {
-      const top = loadOverview({ of: name, limit: 0 }).then(topGroupsOf, () => null);
+      const top = loadOverview({ of: name, limit: 0 }).then(
+        (overview) => topGroupsOf(overview, name),
+        () => null,
+      );
       return { app, workflows: [], tenants: await tenants.load(), top: await top };
     }
     const mayNotRespond = app.problem || app.resharding;

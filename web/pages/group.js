@@ -9,6 +9,7 @@ import { card, date, duration, h, long, notice, number, table, tag } from "../pa
 import { groupsIn, healthTag, nodeState } from "./findings.js";
 import { callsOf } from "./group_calls.js";
 import { graphsOf, record } from "./group_graphs.js";
+import { sizeOf } from "./group_lists.js";
 import { transfersOf } from "./group_transfer.js";
 import { useOf } from "./group_use.js";
 import {
@@ -180,6 +181,16 @@ export function groupPage([name], { refresh }) {
   const crumbs = h("p", { class: "crumbs" }, h("a", { href: linkTo("groups") }, t("groups")));
   /** @type {number | undefined} */
   let self;
+  const size = h("span", { class: "estimate" }, "–");
+  let isEstimating = false;
+  /** @param {string} [of] the group's kind or app */
+  const estimateSize = async (of = "") => {
+    if (isEstimating) return;
+    isEstimating = true;
+    const overview = await loadOverview({ of, name, limit: 1 }).catch(() => null);
+    size.textContent = overview?.groups[0] ? sizeOf(overview.groups[0]) : "–";
+    isEstimating = false;
+  };
   return {
     title: name,
     frame: () => [crumbs, h("h1", {}, name), calls.element],
@@ -210,6 +221,8 @@ export function groupPage([name], { refresh }) {
         crumbs.append(" / ", h("a", { href: linkTo("kind", [kind]) }, kind));
       }
       record([view.group]);
+      // Not awaited, because the overview waits for a node that hangs.
+      if (!view.group.quota?.size_max) estimateSize(view.group.app);
       // Each node has its own program, and counts its own exceptions.
       const { version, processor_exceptions: exceptions } = local ?? view.group;
       return { view, version, exceptions };
@@ -225,6 +238,13 @@ export function groupPage([name], { refresh }) {
         sourceNote(view),
         transfers.note(view),
         useOf(group),
+        !group.quota?.size_max &&
+          h(
+            "p",
+            { class: "dim" },
+            [t("group.estimate"), " ", size],
+            group.kind && [" · ", t("quota.none", { name })],
+          ),
         table(
           t("members"),
           [

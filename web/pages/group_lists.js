@@ -141,24 +141,36 @@ export function groupsTable(groups, empty, actionsOf) {
 
 /**
  * Of each ranking, the first group.
- * @typedef {{busiest?: GroupRow, largest?: GroupRow, fullest?: GroupRow}} TopGroups
+ * @typedef {{busiest?: GroupRow, largest?: GroupRow, fullest?: GroupRow, unmeasured: number}}
+ * TopGroups
  */
 
 /**
  * @param {import("../overview.js").Overview} overview
+ * @param {string} [of] the kind or app that was selected, which `total` ignores
  * @returns {TopGroups}
  */
-export const topGroupsOf = ({ busiest, largest, fullest }) => ({
+export const topGroupsOf = ({ busiest, largest, fullest, total, kinds, apps }, of) => ({
   busiest: busiest[0],
   largest: largest[0],
   fullest: fullest[0],
+  unmeasured: ([...kinds, ...apps].find(({ name }) => name === of) ?? total).unmeasured,
 });
 
+/**
+ * A group of unknown size may be larger than all that are ranked.
+ * @param {string} title of a ranking by size
+ * @param {number} unmeasured the number of such groups
+ */
+export const sizeRankingTitle = (title, unmeasured) =>
+  unmeasured > 0 ? t("top.partial", { title, count: number(unmeasured) }) : title;
+
 /** @param {TopGroups} top */
-export function topGroupsSection({ busiest, largest, fullest }) {
+export function topGroupsSection({ busiest, largest, fullest, unmeasured }) {
+  const bySize = sizeRankingTitle(t("top.largest"), unmeasured);
   const rows = [
     busiest && [t("top.busiest"), groupLink(busiest.name), rate(busiest.writes_per_second)],
-    largest && [t("top.largest"), groupLink(largest.name), bytes(largest.bytes)],
+    largest && [bySize, groupLink(largest.name), sizeOf(largest)],
     fullest && [t("kind.fullest"), groupLink(fullest.name), quotaText(fullest.quota)],
   ].flatMap((cells) => (cells ? [{ cells }] : []));
   return (

@@ -126,7 +126,7 @@ function keyDialog(item) {
       } catch (error) {
         if (!(error instanceof Rejection) || error.status !== 412) throw error;
         if (item) await adoptCurrent(item.key);
-        throw new Error(t(item ? "race.why" : "key.changed"));
+        throw new Error(t(item ? "key.raced" : "key.changed"));
       }
     },
   }).then((done) => done && dropDraft(draftKey(item)));

@@ -4,10 +4,18 @@ import { kinds } from "../api.js";
 import { ask, confirm, field } from "../dialog.js";
 import { t } from "../language.js";
 import { loadOverview } from "../overview.js";
-import { button, bytes, card, h, notice, pager, table } from "../page.js";
+import { button, card, h, notice, pager, table } from "../page.js";
 import { filtersOf } from "./filters.js";
 import { groupsIn } from "./findings.js";
-import { conditions, countCards, groupLink, groupsTable, rate, sizeOf } from "./group_lists.js";
+import {
+  conditions,
+  countCards,
+  groupLink,
+  groupsTable,
+  rate,
+  sizeOf,
+  sizeRankingTitle,
+} from "./group_lists.js";
 import { quotaText } from "./group_use.js";
 
 /** @typedef {import("../overview.js").GroupRow} GroupRow */
@@ -57,8 +65,11 @@ const ranking = (title, measure, groups, valueOf, empty) =>
     empty,
   );
 
-/** @param {import("../overview.js").Overview} overview */
-const rankings = ({ busiest, largest, fullest }) => [
+/**
+ * @param {import("../overview.js").Overview} overview
+ * @param {import("../overview.js").Counts} counts of the kind
+ */
+const rankings = ({ busiest, largest, fullest }, { unmeasured }) => [
   fullest.length > 0 &&
     ranking(t("kind.fullest"), t("quota"), fullest, (group) => quotaText(group.quota), ""),
   ranking(
@@ -68,7 +79,13 @@ const rankings = ({ busiest, largest, fullest }) => [
     (group) => rate(group.writes_per_second),
     t("kind.noWrites"),
   ),
-  ranking(t("kind.largest"), t("size"), largest, (group) => bytes(group.bytes), t("kind.noData")),
+  ranking(
+    sizeRankingTitle(t("kind.largest"), unmeasured),
+    t("size"),
+    largest,
+    sizeOf,
+    unmeasured > 0 ? "–" : t("kind.noData"),
+  ),
 ];
 
 /**
@@ -105,7 +122,7 @@ export function kindPage([kind = ""], context) {
           groupsTable(overview.groups, empty, removeButton),
           pager(filters.page, PAGE_SIZE, overview.matching, filters.go),
         ),
-        h("aside", {}, rankings(overview)),
+        h("aside", {}, rankings(overview, counts)),
       ),
     ];
   };

@@ -10,7 +10,7 @@ import { filtersOf } from "./filters.js";
 import { conditions, countCards, groupLink } from "./group_lists.js";
 import { failoverSteps, leadersGained, nodesDuring } from "./map_failover.js";
 import { NodeMap } from "./map_nodes.js";
-import { catchingUpNotices } from "./node_notes.js";
+import { catchingUpNotices, lostLearnersNote } from "./node_notes.js";
 
 /** @typedef {import("../language.js").TextKey} TextKey */
 /** @typedef {import("../overview.js").Overview} Overview */
@@ -94,7 +94,7 @@ const waitsTable = (waits) =>
       textOf(reason),
       node !== null && nodeList([node]),
       [
-        long(groups.join(", ")),
+        count > 0 ? long(groups.join(", ")) : "–",
         count > groups.length &&
           h("span", { class: "dim" }, t("groups.more", { count: number(count - groups.length) })),
       ],
@@ -168,6 +168,7 @@ export function mapPage(_, context) {
       failoverSteps(outage, overview),
       isFiltered && h("p", { class: "dim" }, t("map.matching", shown)),
       catchingUpNotices(nodes),
+      lostLearnersNote(overview),
       map.draw(nodesDuring(nodes, outage), named, gainOf),
       graphCards(writeGraphsOfCluster),
       placementHint(overview),

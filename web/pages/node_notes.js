@@ -1,5 +1,5 @@
-// Shows two things about the nodes that several pages share: which are catching up, and how they
-// are protected.
+// Shows what several pages say about the nodes: which are catching up, which learners are
+// unavailable, and how the nodes are protected.
 import { health } from "../health.js";
 import { t } from "../language.js";
 import { h, number, tag } from "../page.js";
@@ -40,14 +40,30 @@ export function protectionTags() {
     });
   };
   const tags = [...tagsOf(authentication), ...tagsOf(({ tls_mode: mode }) => TLS[mode])];
+  const unreported = nodes.filter((node) => !node.protection).map(({ id }) => t("node", { id }));
+  const unknown = t("protection.on", { text: t("unknown"), nodes: unreported.join(", ") });
   return (
     tags.length > 0 &&
     h(
       "div",
       { class: "protection" },
       h("div", { class: "dim" }, t("protection")),
-      h("div", { class: "chips" }, tags),
+      h("div", { class: "chips" }, tags, unreported.length > 0 && tag("plain", unknown)),
     )
+  );
+}
+
+/**
+ * If no group is missing a replica, all replicas on the nodes that are down are learners.
+ * @param {import("../overview.js").Overview} overview
+ */
+export function lostLearnersNote({ total, nodes }) {
+  const down = nodes.filter(({ state }) => state === "down");
+  const count = down.reduce((sum, { replicas }) => sum + replicas, 0);
+  return (
+    total.missing_replica === 0 &&
+    count > 0 &&
+    h("p", { class: "dim" }, t("groups.lostLearners", { count: number(count) }))
   );
 }
 

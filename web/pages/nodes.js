@@ -2,9 +2,10 @@
 import { loadActivity } from "../activity.js";
 import { cluster } from "../api.js";
 import { graphCards } from "../graph.js";
+import { health } from "../health.js";
 import { t } from "../language.js";
 import { loadOverview } from "../overview.js";
-import { ago, bytes, card, date, h, long, number, place, table } from "../page.js";
+import { ago, bytes, card, date, h, long, number, place, table, tag } from "../page.js";
 import { changesOf } from "./changes.js";
 import { healthTag, nodeState } from "./findings.js";
 import { metricValue, writeGraphs } from "./metrics.js";
@@ -35,10 +36,14 @@ const freeSpace = (disk) =>
  */
 function nodeRow({ id, address, peer, lostAt, replicas, leaders, disk, uptime }, own) {
   const { state, version, commit, zone } = nodeState(id) ?? {};
+  // As after a restart: a node knows that it runs, but this one cannot reach it yet.
+  const isUnreported =
+    state === "up" &&
+    health.verdict.findings.some(({ kind, node }) => kind === "not_examined" && node === id);
   return {
     class: state === "down" && "bad",
     cells: [
-      healthTag(state),
+      isUnreported ? tag("warn", t("node.unreported")) : healthTag(state),
       h("span", place(`node ${id}`), t(id === own ? "node.this" : "node", { id })),
       zone ? long(zone) : "–",
       replicas,

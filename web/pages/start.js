@@ -28,7 +28,7 @@ import {
   topGroupsOf,
   topGroupsSection,
 } from "./group_lists.js";
-import { catchingUpNotices, protectionTags } from "./node_notes.js";
+import { catchingUpNotices, lostLearnersNote, protectionTags } from "./node_notes.js";
 import { listApps } from "./resharding.js";
 import { servicesTable } from "./services.js";
 
@@ -81,14 +81,18 @@ function healthSummary() {
  * While a node is down, the verdict is critical whether or not the groups still miss that node.
  * @param {import("../overview.js").Overview} overview
  */
-const groupsSummary = ({ total, nodes, current }) => [
-  h("div", { class: "cards" }, countCards(total)),
-  catchingUpNotices(nodes),
-  current &&
-    nodes.some(({ state }) => state === "down") &&
-    total.missing_replica + total.leaderless === 0 &&
-    h("p", { class: "notice good" }, t("start.whole")),
-];
+function groupsSummary(overview) {
+  const { total, nodes, current } = overview;
+  return [
+    h("div", { class: "cards" }, countCards(total)),
+    catchingUpNotices(nodes),
+    current &&
+      nodes.some(({ state }) => state === "down") &&
+      total.missing_replica + total.leaderless === 0 &&
+      h("p", { class: "notice good" }, t("start.whole")),
+    lostLearnersNote(overview),
+  ];
+}
 
 /** @param {any[]} all */
 const appsTable = (all) =>

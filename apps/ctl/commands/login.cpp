@@ -26,6 +26,12 @@ raft::expected<nlohmann::json, failure> log_in_as(session& s, const std::string&
   s.client.use_token({});
   auto answer = send_for_json(s, sign_in_form("/nacos/v1/auth/login", user, password));
   if (answer) s.client.use_token(answer->at("accessToken").get<std::string>());
+  // The route has the text of Nacos, which is the same for a wrong password.
+  if (!answer && answer.error().message.contains("user not found")) {
+    auto rejection = answer.error();
+    rejection.message = "wrong user name or password";
+    return raft::unexpected<failure>(std::move(rejection));
+  }
   return answer;
 }
 
