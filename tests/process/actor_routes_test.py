@@ -301,7 +301,7 @@ class ActorRoutesTest(unittest.TestCase):
         self.assertTrue(routes)
         # A route that needs parameters must name the first one. The others must succeed.
         needs = {"retry": "id", "drop": "id", "cancel-effect": "id", "cancel-timer": "type",
-                 "journal": "type"}
+                 "journal": "type", "dead-letter-count": "all"}
         for method, path in routes:
             answer = request(self.node, method, path.replace("{app}", "shop"))
             missing = needs.get(path.rpartition("/")[2])
