@@ -169,6 +169,8 @@ class MapTest(KindCase):
                                      browser.text(".failover")), "the pause")
         wait_until(lambda: self.squares("leads") == count + FIXED_GROUPS, "every leader")
         self.assertEqual(self.squares("fails", lost), held + FIXED_GROUPS)
+        self.assertRegex(browser.text(f"[data-node='{self.node.id}'] > p"), r"\d.*B$")
+        self.assertEqual(browser.text(f"[data-node='{lost.id}'] > p"), "", "its size is unknown")
         wait_until(lambda: sum(map(int, browser.text(".gained").split())) >= share["leaders"],
                    "the leaders that other nodes gained")
         self.assert_fits_a_phone("map-down")

@@ -226,12 +226,13 @@ class ReturningNodeTest(ConsoleCase):
                    or self.node.group(KV)["first"] > last, "a compacted log")
         self.assertEqual(self.share_of(away)["catching_up"], 0, "it is down")
         away.start()
-        text = label("catchingUp", id=away.id, count=1, all=self.share_of(away)["replicas"])
+        text = label("catchingUp", nodes=label("node", id=away.id))
         for page in ("start", "nodes", "map"):
             self.go(page)
             self.browser.wait_text("h1", label(page))
             self.browser.wait_text(".catching-up", text)
             self.screenshot(f"catching-up-{page}")
+        self.assertEqual(self.share_of(away)["catching_up"], 1)
         self.assertGreaterEqual(self.share_of(away)["entries_behind"], 40)
 
 

@@ -10,7 +10,7 @@ import { filtersOf } from "./filters.js";
 import { conditions, countCards, groupLink } from "./group_lists.js";
 import { failoverSteps, leadersGained, nodesDuring } from "./map_failover.js";
 import { NodeMap } from "./map_nodes.js";
-import { catchingUpNotices, lostLearnersNote } from "./node_notes.js";
+import { catchingUpNotice, lostLearnersNote } from "./node_notes.js";
 
 /** @typedef {import("../language.js").TextKey} TextKey */
 /** @typedef {import("../overview.js").Overview} Overview */
@@ -167,7 +167,7 @@ export function mapPage(_, context) {
       ),
       failoverSteps(outage, overview),
       isFiltered && h("p", { class: "dim" }, t("map.matching", shown)),
-      catchingUpNotices(nodes),
+      catchingUpNotice(nodes),
       lostLearnersNote(overview),
       map.draw(nodesDuring(nodes, outage), named, gainOf),
       graphCards(writeGraphsOfCluster),

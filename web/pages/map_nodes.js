@@ -63,6 +63,7 @@ function squaresOf({ state, replicas, leaders, arriving, leaving }, scale) {
  */
 function nodeCard(node, gain, replicas) {
   const { id, state, weight } = node;
+  const isUp = state === "up";
   /**
    * @param {string} label
    * @param {number} count
@@ -71,6 +72,8 @@ function nodeCard(node, gain, replicas) {
   const figure = (label, count, change) =>
     h("div", {}, h("b", {}, number(count)), change, h("div", { class: "dim" }, label));
   const gained = gain > 0 && h("span", { class: "gained" }, ` +${number(gain)}`);
+  // The size adds up the node's groups, which grow without it while it is away.
+  const notes = [isUp && sizeOf(node), weight > 1 && t("map.weight", { weight })];
   return h(
     "div",
     { class: "card holder", "data-node": id, "data-state": state },
@@ -80,7 +83,7 @@ function nodeCard(node, gain, replicas) {
       t("node", { id }),
       healthTag(state),
       node.joining && tag("warn", t("placement.joining")),
-      node.lost && tag("warn", t("placement.lost")),
+      node.lost && !isUp && tag("warn", t("placement.lost")),
       node.draining && tag("warn", t("placement.draining")),
     ),
     h(
@@ -90,7 +93,7 @@ function nodeCard(node, gain, replicas) {
       figure(t("map.replicas"), node.replicas),
     ),
     replicas,
-    h("p", { class: "dim" }, sizeOf(node), weight > 1 && t("map.weight", { weight })),
+    h("p", { class: "dim" }, notes.filter(Boolean).join(" · ")),
   );
 }
 

@@ -67,18 +67,22 @@ export function lostLearnersNote({ total, nodes }) {
   );
 }
 
-/** @param {import("../overview.js").NodeShare} node */
-function catchingUpNotice({ id, replicas, arriving, catching_up: count, entries_behind: entries }) {
-  const all = replicas + arriving;
-  return h(
-    "p",
-    { class: "notice busy catching-up" },
-    t("catchingUp", { id, count: number(count), all: number(all) }),
-    entries !== null && [" ", t("catchingUp.entries", { count: number(entries) })],
-    h("progress", { max: all, value: all - count, "aria-hidden": "true" }),
+/**
+ * One notice for all nodes, because a rebuild gives each healthy node replicas that are behind.
+ * @param {import("../overview.js").NodeShare[]} nodes
+ */
+export function catchingUpNotice(nodes) {
+  const behind = nodes.filter((node) => node.catching_up > 0);
+  const names = behind.map(({ id }) => t("node", { id })).join(", ");
+  const entries = behind.reduce((sum, node) => sum + (node.entries_behind ?? 0), 0);
+  const isKnown = behind.every((node) => node.entries_behind !== null);
+  return (
+    behind.length > 0 &&
+    h(
+      "p",
+      { class: "notice busy catching-up" },
+      t("catchingUp", { nodes: names }),
+      isKnown && [" ", t("catchingUp.entries", { count: number(entries) })],
+    )
   );
 }
-
-/** @param {import("../overview.js").NodeShare[]} nodes */
-export const catchingUpNotices = (nodes) =>
-  nodes.filter((node) => node.catching_up > 0).map(catchingUpNotice);

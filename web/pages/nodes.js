@@ -9,7 +9,7 @@ import { ago, bytes, card, date, h, long, number, place, table, tag } from "../p
 import { changesOf } from "./changes.js";
 import { healthTag, nodeState } from "./findings.js";
 import { metricValue, writeGraphs } from "./metrics.js";
-import { catchingUpNotices, protectionTags } from "./node_notes.js";
+import { catchingUpNotice, protectionTags } from "./node_notes.js";
 
 /** @type {[string, import("../language.js").TextKey, (value: number) => string][]} */
 const METRICS = [
@@ -103,7 +103,7 @@ export function nodesPage() {
       };
     },
     show: (data) => [
-      catchingUpNotices(data.shares),
+      catchingUpNotice(data.shares),
       table(
         t("nodes"),
         [

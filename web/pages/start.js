@@ -28,7 +28,7 @@ import {
   topGroupsOf,
   topGroupsSection,
 } from "./group_lists.js";
-import { catchingUpNotices, lostLearnersNote, protectionTags } from "./node_notes.js";
+import { catchingUpNotice, lostLearnersNote, protectionTags } from "./node_notes.js";
 import { listApps } from "./resharding.js";
 import { servicesTable } from "./services.js";
 
@@ -85,7 +85,7 @@ function groupsSummary(overview) {
   const { total, nodes, current } = overview;
   return [
     h("div", { class: "cards" }, countCards(total)),
-    catchingUpNotices(nodes),
+    catchingUpNotice(nodes),
     current &&
       nodes.some(({ state }) => state === "down") &&
       total.missing_replica + total.leaderless === 0 &&
