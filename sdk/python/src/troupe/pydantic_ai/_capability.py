@@ -43,7 +43,7 @@ class TroupeDurability(_private.Durability[AgentDepsT]):
     IDs, such as the `record_id` of a `StatePart`, differ in a replay, so do not pass those to a
     step or return them.
 
-    **Toolsets.** Function, dynamic and MCP toolsets each need an `id`, and each step opens its
+    **Toolsets.** Function, dynamic and MCP toolsets each need an ID, and each step opens its
     toolset itself. One that you pass to `agent.run` is rejected, because its tools would not be
     steps. Wrap your own subclass of `AbstractToolset` in a `DynamicToolset`, or it runs as workflow
     code.
