@@ -179,7 +179,7 @@ void check_coverage(const survey& seen, const cluster_picture& cluster, findings
     remedy fix;
     fix.ctl(
         "it is running, and may have just started. If this lasts, open that node's own console, or "
-        "give troupectl its HTTP address and run: ",
+        "use its HTTP address as the endpoint and run: ",
         {"doctor"});
     if (node.state == node_state::unknown && may_be_given_up(cluster, id)) {
       fix = remedy("no group has it as a member; " + advice_on_given_up());
