@@ -20,7 +20,7 @@ TEST_CASE("the report of all tenants is not made on the thread that got the requ
       [replied](result r) { replied->set_value({std::this_thread::get_id(), std::move(r)}); });
   const auto [thread, report] = replied->get_future().get();
   CHECK(thread != std::this_thread::get_id());
-  CHECK(decode_reports(report.value().data.view()).value().size() == 1);
+  CHECK(decode_reports(report.value().data.view()).value().empty());  // it leads no tenant
 }
 
 TEST_CASE("a slow report blocks no caller, and only so many wait for it", "[tenants]") {
